@@ -38,8 +38,6 @@ final class FileCalls {
     /** The limit of a value, and of a file's list of names (xattr(7)). */
     private static final int XATTR_MAX = 1 << 16;
 
-    private static final int XATTR_USUAL = 256;
-
     private static final long RESOLVE_NO_MAGICLINKS = 2;
     private static final long RESOLVE_NO_SYMLINKS = 4;
     private static final long RESOLVE_BENEATH = 8;
@@ -80,30 +78,33 @@ final class FileCalls {
     }
 
     static int openat(int folder, String name, int flags, int mode) {
-        try (Arena arena = Arena.ofConfined()) {
-            return (int) OPENAT.call(folder, text(arena, name), flags | O_CLOEXEC, mode);
-        }
+        return (int) LibcFunction.checked("openat", tryOpenat(folder, name, flags, mode));
+    }
+
+    /** Returns a descriptor, or minus errno. */
+    static long tryOpenat(int folder, String name, int flags, int mode) {
+        return OPENAT.result(folder, CallBuffer.take().text(name), flags | O_CLOEXEC, mode);
     }
 
     /** Opens a path beneath a folder that goes over no symbolic link. */
     static int openBeneath(int folder, String path, int flags) {
-        try (Arena arena = Arena.ofConfined()) {
-            MemorySegment how = arena.allocate(OPEN_HOW, 8);
-            how.set(Libc.LONG, 0, flags | O_CLOEXEC);
-            how.set(Libc.LONG, 16, RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS);
-            long name = text(arena, path);
-            return (int)
-                    SYSCALL.call("openat2", SYS_OPENAT2, folder, name, how.address(), OPEN_HOW);
-        }
+        CallBuffer buffer = CallBuffer.take();
+        buffer.bytes.putLong(0, flags | O_CLOEXEC).putLong(8, 0);
+        buffer.bytes.putLong(16, RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS);
+        return (int)
+                SYSCALL.call(
+                        "openat2",
+                        SYS_OPENAT2,
+                        folder,
+                        buffer.text(path),
+                        buffer.address,
+                        OPEN_HOW);
     }
 
     static FileStatus status(int descriptor) {
-        try (Arena arena = Arena.ofConfined()) {
-            MemorySegment buffer = arena.allocate(FileStatus.BYTES, 8);
-            long itself = text(arena, "");
-            STATX.call(descriptor, itself, AT_EMPTY_PATH, FileStatus.MASK, buffer.address());
-            return FileStatus.of(buffer);
-        }
+        CallBuffer buffer = CallBuffer.take();
+        STATX.call(descriptor, buffer.text(""), AT_EMPTY_PATH, FileStatus.MASK, buffer.address);
+        return FileStatus.of(buffer.bytes);
     }
 
     static FileSystemStatus fileSystem(int descriptor) {
@@ -129,33 +130,26 @@ final class FileCalls {
     }
 
     static void mkdir(int folder, String name, int mode) {
-        try (Arena arena = Arena.ofConfined()) {
-            MKDIRAT.call(folder, text(arena, name), mode);
-        }
+        MKDIRAT.call(folder, CallBuffer.take().text(name), mode);
     }
 
     static void symlink(String target, int folder, String name) {
-        try (Arena arena = Arena.ofConfined()) {
-            SYMLINKAT.call(text(arena, target), folder, text(arena, name));
-        }
+        CallBuffer buffer = CallBuffer.take();
+        SYMLINKAT.call(buffer.text(target), folder, buffer.text(name));
     }
 
     static void link(int folder, String name, int newFolder, String newName) {
-        try (Arena arena = Arena.ofConfined()) {
-            LINKAT.call(folder, text(arena, name), newFolder, text(arena, newName), 0);
-        }
+        CallBuffer buffer = CallBuffer.take();
+        LINKAT.call(folder, buffer.text(name), newFolder, buffer.text(newName), 0);
     }
 
     static void rename(int folder, String name, int newFolder, String newName) {
-        try (Arena arena = Arena.ofConfined()) {
-            RENAMEAT.call(folder, text(arena, name), newFolder, text(arena, newName));
-        }
+        CallBuffer buffer = CallBuffer.take();
+        RENAMEAT.call(folder, buffer.text(name), newFolder, buffer.text(newName));
     }
 
     static void unlink(int folder, String name, boolean directory) {
-        try (Arena arena = Arena.ofConfined()) {
-            UNLINKAT.call(folder, text(arena, name), directory ? AT_REMOVEDIR : 0);
-        }
+        UNLINKAT.call(folder, CallBuffer.take().text(name), directory ? AT_REMOVEDIR : 0);
     }
 
     /** The name of an open descriptor, whatever its file is called: follows no name of that. */
@@ -164,9 +158,7 @@ final class FileCalls {
     }
 
     static void chmod(int descriptor, int mode) {
-        try (Arena arena = Arena.ofConfined()) {
-            CHMOD.call(text(arena, procPath(descriptor)), mode);
-        }
+        CHMOD.call(CallBuffer.take().text(procPath(descriptor)), mode);
     }
 
     static void fchmod(int descriptor, int mode) {
@@ -174,9 +166,7 @@ final class FileCalls {
     }
 
     static void truncate(int descriptor, long size) {
-        try (Arena arena = Arena.ofConfined()) {
-            TRUNCATE.call(text(arena, procPath(descriptor)), size);
-        }
+        TRUNCATE.call(CallBuffer.take().text(procPath(descriptor)), size);
     }
 
     static void ftruncate(int descriptor, long size) {
@@ -184,40 +174,43 @@ final class FileCalls {
     }
 
     static void times(int descriptor, long[] secondsAndNanos) {
-        try (Arena arena = Arena.ofConfined()) {
-            long times = arena.allocateFrom(Libc.LONG, secondsAndNanos).address();
-            UTIMENSAT.call(AT_FDCWD, text(arena, procPath(descriptor)), times, 0);
+        CallBuffer buffer = CallBuffer.take();
+        for (int i = 0; i < secondsAndNanos.length; i++) {
+            buffer.bytes.putLong(i * Long.BYTES, secondsAndNanos[i]);
         }
+        UTIMENSAT.call(AT_FDCWD, buffer.text(procPath(descriptor)), buffer.address, 0);
     }
 
     /** An extended attribute, or null if there is none. */
     static @Nullable String attribute(int descriptor, String name) {
-        try (Arena arena = Arena.ofConfined()) {
-            long file = text(arena, procPath(descriptor));
-            long attribute = text(arena, name);
-            MemorySegment value = arena.allocate(XATTR_USUAL);
-            long n = GETXATTR.result(file, attribute, value.address(), XATTR_USUAL);
-            if (n == -ERANGE) {
-                value = arena.allocate(XATTR_MAX);
-                n = GETXATTR.result(file, attribute, value.address(), XATTR_MAX);
+        CallBuffer buffer = CallBuffer.take();
+        long file = buffer.text(procPath(descriptor));
+        long attribute = buffer.text(name);
+        long n = GETXATTR.result(file, attribute, buffer.address, CallBuffer.STRUCTURE_BYTES);
+        if (n == -ERANGE) {
+            try (Arena arena = Arena.ofConfined()) {
+                MemorySegment value = arena.allocate(XATTR_MAX);
+                return string(value, GETXATTR.call(file, attribute, value.address(), XATTR_MAX));
             }
-            return n == -ENODATA || n == -EOPNOTSUPP
-                    ? null
-                    : string(value, LibcFunction.checked("getxattr", n));
         }
+        return n == -ENODATA || n == -EOPNOTSUPP
+                ? null
+                : buffer.result((int) LibcFunction.checked("getxattr", n));
     }
 
     /** The names of the extended attributes; none if the host keeps none. */
     static List<String> attributeNames(int descriptor) {
-        try (Arena arena = Arena.ofConfined()) {
-            long file = text(arena, procPath(descriptor));
-            if (LISTXATTR.result(file, 0, 0) <= 0) {
-                return List.of();
+        CallBuffer buffer = CallBuffer.take();
+        long file = buffer.text(procPath(descriptor));
+        long n = LISTXATTR.result(file, buffer.address, CallBuffer.STRUCTURE_BYTES);
+        String names = buffer.result((int) Math.max(0, n));
+        if (n == -ERANGE) {
+            try (Arena arena = Arena.ofConfined()) {
+                MemorySegment all = arena.allocate(XATTR_MAX);
+                names = string(all, LISTXATTR.call(file, all.address(), XATTR_MAX));
             }
-            MemorySegment buffer = arena.allocate(XATTR_MAX);
-            long length = LISTXATTR.call(file, buffer.address(), XATTR_MAX);
-            return length == 0 ? List.of() : List.of(string(buffer, length - 1).split("\0", -1));
         }
+        return names.isEmpty() ? List.of() : List.of(names.split("\0", 0));
     }
 
     static void setAttribute(int descriptor, String name, String value, int flags) {

@@ -1,7 +1,6 @@
 package io.queztl.linux;
 
-import java.lang.foreign.MemorySegment;
-import java.lang.foreign.ValueLayout;
+import java.nio.ByteBuffer;
 
 /**
  * What {@code statx(2)} says of a file.
@@ -30,8 +29,6 @@ public record FileStatus(
         long changed,
         int changedNanos,
         long born) {
-    static final int BYTES = 256;
-
     private static final int STATX_BTIME = 0x800;
 
     /** With STATX_BASIC_STATS. */
@@ -65,31 +62,30 @@ public record FileStatus(
         return Math.abs(age) < (changedNanos == 0 ? COARSE_TICK_MILLIS : TICK_MILLIS);
     }
 
-    static FileStatus of(MemorySegment s) {
+    static FileStatus of(ByteBuffer s) {
         return new FileStatus(
-                s.get(ValueLayout.JAVA_SHORT, 28) & 0xffff,
-                s.get(Libc.INT, 20),
-                s.get(Libc.INT, 24),
-                s.get(Libc.INT, 16),
-                s.get(Libc.LONG, 32),
-                s.get(Libc.LONG, 40),
-                s.get(Libc.LONG, 48),
-                s.get(Libc.INT, 4),
+                s.getShort(28) & 0xffff,
+                s.getInt(20),
+                s.getInt(24),
+                s.getInt(16),
+                s.getLong(32),
+                s.getLong(40),
+                s.getLong(48),
+                s.getInt(4),
                 device(s, 136),
                 device(s, 128),
-                s.get(Libc.LONG, 64),
-                s.get(Libc.INT, 72),
-                s.get(Libc.LONG, 112),
-                s.get(Libc.INT, 120),
-                s.get(Libc.LONG, 96),
-                s.get(Libc.INT, 104),
-                (s.get(Libc.INT, 0) & STATX_BTIME) == 0
+                s.getLong(64),
+                s.getInt(72),
+                s.getLong(112),
+                s.getInt(120),
+                s.getLong(96),
+                s.getInt(104),
+                (s.getInt(0) & STATX_BTIME) == 0
                         ? 0
-                        : s.get(Libc.LONG, 80) * 1_000_000_000 + s.get(Libc.INT, 88));
+                        : s.getLong(80) * 1_000_000_000 + s.getInt(88));
     }
 
-    private static long device(MemorySegment s, long offset) {
-        return (long) s.get(Libc.INT, offset) << 32
-                | Integer.toUnsignedLong(s.get(Libc.INT, offset + 4));
+    private static long device(ByteBuffer s, int offset) {
+        return (long) s.getInt(offset) << 32 | Integer.toUnsignedLong(s.getInt(offset + 4));
     }
 }

@@ -24,21 +24,20 @@ public record FileSystemStatus(
     static final int BYTES = 120;
 
     private static final long OVERLAY = 0x794c_7630L;
+    private static final long TMPFS = 0x0102_1994L;
 
     /** The magic numbers of ext4, XFS, Btrfs, F2FS, ZFS, tmpfs and overlayfs; see statfs(2). */
     private static final Set<Long> LOCAL =
-            Set.of(
-                    0xef53L,
-                    0x5846_5342L,
-                    0x9123_683eL,
-                    0xf2f5_2010L,
-                    0x2fc1_2fc1L,
-                    0x0102_1994L,
-                    OVERLAY);
+            Set.of(0xef53L, 0x5846_5342L, 0x9123_683eL, 0xf2f5_2010L, 0x2fc1_2fc1L, TMPFS, OVERLAY);
 
     /** Whether it is known to need neither a network nor another process. */
     public boolean isLocal() {
         return LOCAL.contains(type);
+    }
+
+    /** Whether it is tmpfs, which never writes pages back. */
+    public boolean isInMemory() {
+        return type == TMPFS;
     }
 
     /** Whether it is overlayfs, where the first change of a file makes a copy of it. */

@@ -6,8 +6,10 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -258,6 +260,9 @@ public final class HostFolder implements AutoCloseable {
         /** If it is a folder of one file, the name of that. */
         final @Nullable String only;
 
+        /** 0 until it is known. */
+        private int type;
+
         private Inode(int descriptor, @Nullable String only) {
             this.descriptor = descriptor;
             this.only = only;
@@ -265,7 +270,14 @@ public final class HostFolder implements AutoCloseable {
 
         /** What it is. */
         public FileStatus status() {
-            return FileCalls.status(descriptor);
+            FileStatus status = FileCalls.status(descriptor);
+            type = status.type();
+            return status;
+        }
+
+        /** Its {@link FileStatus#type}, which never changes. */
+        public int type() {
+            return type != 0 ? type : status().type();
         }
 
         /** Sets the permissions. */
@@ -341,17 +353,29 @@ public final class HostFolder implements AutoCloseable {
     public static final class Entry extends Inode {
         private final AtomicBoolean closed = new AtomicBoolean();
 
+        /** How many entries share the descriptor. */
+        private final AtomicInteger users;
+
         private Entry(int descriptor) {
             this(descriptor, null);
         }
 
         private Entry(int descriptor, @Nullable String only) {
+            this(descriptor, only, new AtomicInteger(1));
+        }
+
+        private Entry(int descriptor, @Nullable String only, AtomicInteger users) {
             super(descriptor, only);
+            this.users = users;
         }
 
         /** The same file, to be closed separately. */
         public Entry duplicate() {
-            return new Entry(FileCalls.duplicate(descriptor), only);
+            if (closed.get()) {
+                throw new IllegalStateException("the entry is closed");
+            }
+            users.incrementAndGet();
+            return new Entry(descriptor, only, users);
         }
 
         /** Its file system. */
@@ -371,7 +395,7 @@ public final class HostFolder implements AutoCloseable {
          * @throws LinuxException EINVAL if it is neither a regular file nor a directory
          */
         public OpenFile open(int flags) {
-            int type = status().type();
+            int type = type();
             if (type != FileStatus.REGULAR && type != FileStatus.DIRECTORY) {
                 throw new LinuxException("opening a special file", EINVAL);
             }
@@ -388,7 +412,7 @@ public final class HostFolder implements AutoCloseable {
         @Override
         public void mode(int mode) {
             checkWhole();
-            if (status().type() == FileStatus.SYMBOLIC_LINK) {
+            if (type() == FileStatus.SYMBOLIC_LINK) {
                 throw new LinuxException("chmod", EINVAL);
             }
             FileCalls.chmod(descriptor, mode);
@@ -396,7 +420,7 @@ public final class HostFolder implements AutoCloseable {
 
         @Override
         public void size(long bytes) {
-            if (status().type() != FileStatus.REGULAR) {
+            if (type() != FileStatus.REGULAR) {
                 throw new LinuxException("truncate", EINVAL);
             }
             FileCalls.truncate(descriptor, bytes);
@@ -429,6 +453,19 @@ public final class HostFolder implements AutoCloseable {
             return new Entry(
                     FileCalls.openat(
                             descriptor, checked(name), FileCalls.O_PATH | FileCalls.O_NOFOLLOW, 0));
+        }
+
+        /** Like {@link #find}, without the cost of an exception for a name that is missing. */
+        public Optional<Entry> findIfAny(String name) {
+            if (only != null) {
+                return name.equals(only) ? Optional.of(find(name)) : Optional.empty();
+            }
+            long found =
+                    FileCalls.tryOpenat(
+                            descriptor, checked(name), FileCalls.O_PATH | FileCalls.O_NOFOLLOW, 0);
+            return found == -ENOENT
+                    ? Optional.empty()
+                    : Optional.of(new Entry((int) LibcFunction.checked("openat", found)));
         }
 
         /** Makes a directory. */
@@ -480,7 +517,7 @@ public final class HostFolder implements AutoCloseable {
 
         @Override
         public void close() {
-            if (closed.compareAndSet(false, true)) {
+            if (closed.compareAndSet(false, true) && users.decrementAndGet() == 0) {
                 LibcFunction.close(descriptor);
             }
         }
@@ -545,7 +582,7 @@ public final class HostFolder implements AutoCloseable {
          * @throws LinuxException ENOTDIR if it is none, EINVAL if no entry fits
          */
         public byte[] entries(long position, int bytes) {
-            if (status().type() != FileStatus.DIRECTORY) {
+            if (type() != FileStatus.DIRECTORY) {
                 throw new LinuxException("getdents64", ENOTDIR);
             }
             if (only != null) {

@@ -30,7 +30,7 @@ public final class Inotify implements AutoCloseable {
             MODIFY | ATTRIB | CLOSE_WRITE | MOVED_FROM | MOVED_TO | CREATE | DELETE;
     private static final int ONLY_DIRECTORY = 0x100_0000, EXCLUDE_UNLINKED = 0x400_0000;
     private static final int O_CLOEXEC = 0x8_0000, POLLIN = 1;
-    private static final int HEADER = 16;
+    private static final int HEADER = 16, LONGEST_EVENT = HEADER + 256, MOST_EVENTS = 1 << 15;
 
     private static final LibcFunction INIT = LibcFunction.ofInt("inotify_init1");
     private static final LibcFunction ADD = LibcFunction.ofInt("inotify_add_watch");
@@ -52,7 +52,8 @@ public final class Inotify implements AutoCloseable {
     }
 
     private final int descriptor;
-    private final MemorySegment buffer = Arena.ofAuto().allocate(256 << 10, Integer.BYTES);
+    private final EventCounter wakeUp;
+    private final MemorySegment buffer = Arena.ofAuto().allocate(16 << 10, Integer.BYTES);
     private final MemorySegment polled;
 
     /**
@@ -62,7 +63,14 @@ public final class Inotify implements AutoCloseable {
      */
     public Inotify() {
         descriptor = (int) INIT.call(O_CLOEXEC | FileCalls.O_NONBLOCK);
-        polled = Arena.ofAuto().allocateFrom(JAVA_INT, descriptor, POLLIN);
+        try {
+            wakeUp = new EventCounter();
+        } catch (LinuxException e) {
+            LibcFunction.close(descriptor);
+            throw e;
+        }
+        polled = Arena.ofAuto().allocateFrom(JAVA_INT, descriptor, POLLIN, -1, POLLIN);
+        wakeUp.withDescriptor(counter -> polled.setAtIndex(JAVA_INT, 2, counter));
     }
 
     /**
@@ -82,14 +90,32 @@ public final class Inotify implements AutoCloseable {
         REMOVE.result(descriptor, watch);
     }
 
-    /** Waits until there is an event, or the time is over. */
+    /** Waits until there is an event, {@link #wake} is called, or the time is over. */
     public void await(int millis) {
-        POLL.result(polled.address(), 1, millis);
+        POLL.result(polled.address(), 2, millis);
+        if ((polled.getAtIndex(JAVA_INT, 3) >>> Short.SIZE & POLLIN) != 0) {
+            wakeUp.withDescriptor(_ -> wakeUp.take());
+        }
     }
 
-    /** Returns queued events, up to some thousands, without waiting. */
+    /** Ends the present or the next {@link #await}. */
+    public void wake() {
+        wakeUp.add(1);
+    }
+
+    /** Returns the queued events without waiting. If they do not end, the last is an overflow. */
     public List<Event> read() {
         List<Event> events = new ArrayList<>();
+        while (readSome(events) > buffer.byteSize() - LONGEST_EVENT) {
+            if (events.size() > MOST_EVENTS) {
+                events.add(new Event(-1, OVERFLOW, 0, ""));
+                break;
+            }
+        }
+        return events;
+    }
+
+    private long readSome(List<Event> events) {
         long bytes = READ.result(descriptor, buffer.address(), buffer.byteSize());
         for (long at = 0; at < bytes; ) {
             int length = buffer.get(JAVA_INT, at + 12);
@@ -103,11 +129,12 @@ public final class Inotify implements AutoCloseable {
                             name));
             at += HEADER + length;
         }
-        return events;
+        return bytes;
     }
 
     @Override
     public void close() {
+        wakeUp.close();
         LibcFunction.close(descriptor);
     }
 }

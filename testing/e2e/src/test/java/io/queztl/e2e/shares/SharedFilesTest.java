@@ -144,6 +144,38 @@ class SharedFilesTest extends OwnFoldersFixture {
         }
     }
 
+    /** Each change has a share of its own, since the first one suspends a share's leases. */
+    @Test
+    void changeOfWhatABusyGuestHasCached_isSeenWithTheNextInput() throws Exception {
+        record Case(String change, String becomesTrue) {}
+        List<Case> cases =
+                List.of(
+                        new Case("echo x >d/f", "-s d/f"),
+                        new Case("touch d/new", "-e d/new"),
+                        new Case("rm d/f", "! -e d/f"),
+                        new Case("chmod +x d/f", "-x d/f"),
+                        new Case("mv d e", "! -e d/f"),
+                        new Case("chmod +t .", "-k ."));
+        List<String> options = new ArrayList<>(List.of("-i", "--cpus", "2"));
+        for (int i = 0; i < cases.size(); i++) {
+            Files.createFile(Files.createDirectories(data.resolve(i + "/d")).resolve("f"));
+            options.addAll(List.of("-v", "%s/%d:/%2$d".formatted(data, i)));
+        }
+        Process vm = start(own.builder(guest("echo ready; sh", options.toArray(String[]::new))));
+        Process host = host("sh");
+        awaitLine(vm, "ready");
+        String warm = "cd /%d; for i in $(seq 100); do [ -e $i ]; done; sleep 0.1; ";
+        for (int i = 0; i < cases.size(); i++) {
+            String test = "[ %s ]; echo $?".formatted(cases.get(i).becomesTrue);
+            assertThat(answer(vm, warm.formatted(i) + test)).isEqualTo("1");
+            assertThat(answer(host, "(cd %d; %s); echo $?".formatted(i, cases.get(i).change)))
+                    .isEqualTo("0");
+            assertThat(answer(vm, test)).as(cases.get(i).change).isEqualTo("0");
+        }
+        String byOtherMount = "sleep 2; [ -e new ]; : >/data/0/new; [ -e new ]; echo $?";
+        assertThat(answer(vm, warm.formatted(0) + byOtherMount)).isEqualTo("0");
+    }
+
     @Test
     void locks_holdBetweenVmsAndHost_untilTheVmDies() throws Exception {
         Process first = start(own.builder(guest("shared-files hold lock")));

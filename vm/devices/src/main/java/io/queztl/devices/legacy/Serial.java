@@ -4,6 +4,7 @@ import io.queztl.machine.bus.BusDevice;
 import io.queztl.machine.irq.IrqLine;
 import io.queztl.machine.state.Snapshottable;
 import io.queztl.machine.time.Timers;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A 16550A UART with 16-byte FIFOs (National Semiconductor PC16550D data sheet), eight ports. The
@@ -59,6 +60,7 @@ public final class Serial implements BusDevice, Snapshottable<SerialState> {
     private final Timers timers;
     private final Timers.Timer timeoutTimer;
     private final Object lock = new Object();
+    private volatile @Nullable Runnable inputGate;
 
     private final ByteQueue fifo = new ByteQueue(FIFO);
     private volatile boolean eager;
@@ -90,12 +92,20 @@ public final class Serial implements BusDevice, Snapshottable<SerialState> {
 
     // ---- host side
 
+    /** Sets what runs before the guest is offered bytes; it may wait briefly. */
+    public void beforeInput(Runnable gate) {
+        inputGate = gate;
+    }
+
     /**
      * Offers bytes to the guest.
      *
      * @return how many were taken, from the first on; the rest has no room now
      */
     public int receive(byte[] bytes, int start, int length) {
+        if (inputGate instanceof Runnable gate) {
+            gate.run();
+        }
         synchronized (lock) {
             int taken = Math.min(length, input.room());
             for (int i = 0; i < taken; i++) {

@@ -184,7 +184,8 @@ public final class Msix implements BusDevice {
 
     void restore(MsixState state, int control) {
         synchronized (lock) {
-            for (int i = 0; i < table.length; i++) {
+            // The device may have had fewer vectors in an earlier version.
+            for (int i = 0; i < Math.min(table.length, state.table().size()); i++) {
                 table[i] = state.table().get(i);
             }
             for (int i = 0; i < pending.length; i++) {

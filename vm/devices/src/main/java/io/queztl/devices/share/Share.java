@@ -4,6 +4,7 @@ import static io.queztl.devices.share.Errno.*;
 
 import io.queztl.linux.FileLocks;
 import io.queztl.linux.FileStatus;
+import io.queztl.linux.FileSystemStatus;
 import io.queztl.linux.HostFolder;
 import io.queztl.linux.HostFolder.Entry;
 import io.queztl.linux.HostFolder.OpenFile;
@@ -44,6 +45,7 @@ public final class Share implements AutoCloseable {
     private final long home;
     private final long homeInode;
     private final boolean overlay;
+    private final boolean inMemory;
     private final Notes notes;
     private final Consumer<String> warnings;
     private final Set<String> warned = new HashSet<>();
@@ -72,7 +74,9 @@ public final class Share implements AutoCloseable {
             FileStatus status = root.status();
             home = status.device();
             homeInode = status.inode();
-            overlay = root.fileSystem().isOverlay();
+            FileSystemStatus fileSystem = root.fileSystem();
+            overlay = fileSystem.isOverlay();
+            inMemory = fileSystem.isInMemory();
         }
         notes = new Notes(owner, readOnly);
     }
@@ -119,6 +123,11 @@ public final class Share implements AutoCloseable {
     /** Whether a directory is certain to keep its inode number while nothing has it open. */
     public boolean hasStableInodes() {
         return !overlay && isLocal();
+    }
+
+    /** Whether the host is known to write a file's dirty pages back. */
+    public boolean isOnDisk(FileStatus status) {
+        return !inMemory && status.device() == home;
     }
 
     /** The host's folder. */

@@ -55,6 +55,7 @@ public abstract class VirtioDevice implements AutoCloseable {
     private final DeviceControl control;
     private volatile @Nullable VirtioTransport transport;
     private volatile boolean closed;
+    private volatile @Nullable Runnable inputGate;
 
     /**
      * @param name for threads and messages, such as {@code block0}
@@ -152,6 +153,11 @@ public abstract class VirtioDevice implements AutoCloseable {
         return name;
     }
 
+    /** Sets what runs before the driver sees a used buffer; it may wait briefly. */
+    public final void beforeInput(Runnable gate) {
+        inputGate = gate;
+    }
+
     /** True if the driver has chosen all features of the mask. */
     protected final boolean negotiated(long mask) {
         return control.negotiated(mask);
@@ -186,6 +192,9 @@ public abstract class VirtioDevice implements AutoCloseable {
      * the queue's lock held.
      */
     protected final void complete(int queue, Virtqueue ring) {
+        if (inputGate instanceof Runnable gate) {
+            gate.run();
+        }
         ring.publish();
         if (ring.interruptWanted()) {
             VirtioTransport t = transport;

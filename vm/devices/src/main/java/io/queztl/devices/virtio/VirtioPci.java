@@ -404,7 +404,8 @@ public final class VirtioPci implements BusDevice, Snapshottable<VirtioPciState>
             queueSelect = state.queueSelect();
             configVector = state.configVector();
             for (int i = 0; i < queueVectors.length; i++) {
-                queueVectors[i] = state.queueVectors().get(i);
+                queueVectors[i] =
+                        i < state.queueVectors().size() ? state.queueVectors().get(i) : NO_VECTOR;
             }
             isr = state.isr();
         }

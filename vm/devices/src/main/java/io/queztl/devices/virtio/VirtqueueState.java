@@ -27,7 +27,7 @@ public record VirtqueueState(
         boolean usedWrap,
         int unsignalled) {
     /** A queue after reset. */
-    static VirtqueueState initial(int size) {
+    public static VirtqueueState initial(int size) {
         return atStart(size, false, 0, 0, 0);
     }
 

@@ -5,8 +5,10 @@ import io.queztl.devices.irq.IrqRouter;
 import io.queztl.devices.irq.Pic;
 import io.queztl.devices.legacy.Serial;
 import io.queztl.devices.power.GenerationId;
+import io.queztl.devices.share.InputGate;
 import io.queztl.devices.vfio.AssignedDevice;
 import io.queztl.devices.virtio.VirtioDevice;
+import io.queztl.devices.virtio.block.VirtioBlock;
 import io.queztl.images.disk.MigratableImage;
 import io.queztl.machine.bus.Bus;
 import io.queztl.machine.compute.ComputeService;
@@ -54,6 +56,7 @@ final class Board {
     final GuestMemory memory;
     final VmClock clock;
     final TimerThread timers;
+    final InputGate inputGate;
     final Bus mmio = new Bus();
     final Bus ports = new Bus();
     final LocalApics apics;
@@ -134,6 +137,7 @@ final class Board {
         }
         clock = new VmClock(config.timeScale());
         clock.standAt(0);
+        inputGate = new InputGate(clock);
         timers = closer.add(new TimerThread(clock));
         CpuModel model = accelerator.cpuModel(config.cpuModel());
         physicalBits = model.identity().physicalBits();
@@ -177,6 +181,17 @@ final class Board {
 
     /** All devices are there: what is restored after them is added. */
     void complete() {
+        if (inputGate.hasChecks()) {
+            Runnable pass = inputGate::pass;
+            for (VirtioDevice device : devices) {
+                if (!(device instanceof VirtioBlock)) {
+                    device.beforeInput(pass);
+                }
+            }
+            for (Serial port : serialPorts) {
+                port.beforeInput(pass);
+            }
+        }
         parts.add("pic", pic);
         parts.add("io-apic", ioApic);
         for (Vcpu cpu : cpus) {

@@ -49,7 +49,15 @@ final class SharedFolders {
                                 ? has(saved, name)
                                 : config.protocol() == ShareConfig.Protocol.VIRTIOFS;
         if (virtiofs) {
-            slots.add(new VirtioFs(name, board.memory, share, config.tag()), VirtioFs.PCI_CLASS);
+            slots.add(
+                    new VirtioFs(
+                            name,
+                            board.memory,
+                            share,
+                            config.tag(),
+                            board.config.cpus(),
+                            board.inputGate),
+                    VirtioFs.PCI_CLASS);
         } else {
             slots.add(
                     new Virtio9p("share-" + config.tag(), board.memory, share, config.tag()),

@@ -15,6 +15,7 @@ final class CacheStamp {
     private static final int SECOND = 1_000_000_000;
 
     private long locksSeen = -1;
+    private long eventsSeen;
     private long changeSeen;
     private boolean recent;
     private int offset;
@@ -23,16 +24,31 @@ final class CacheStamp {
      * The nanoseconds of the modification time for a reply that precedes a read.
      *
      * @param locks how many locks the guest has taken in the share so far
+     * @param events how many changes by others were reported in the share so far
      */
-    int beforeRead(FileStatus status, long locks) {
-        long change = status.changed() * SECOND + status.changedNanos();
-        if (recent || locks != locksSeen || change != changeSeen) {
+    int beforeRead(FileStatus status, long locks, long events) {
+        if (recent || locks != locksSeen || changeTime(status) != changeSeen) {
             offset = offset % (SECOND - 1) + 1;
         }
-        locksSeen = locks;
-        changeSeen = change;
-        recent = status.changedRecently();
+        checked(status, locks, events);
         return (status.modifiedNanos() + offset) % SECOND;
+    }
+
+    /** The guest's pages are current, or it is about to drop them. */
+    void checked(FileStatus status, long locks, long events) {
+        locksSeen = locks;
+        eventsSeen = events;
+        changeSeen = changeTime(status);
+        recent = status.changedRecently();
+    }
+
+    /** Whether the guest must ask before its next read, so that it can have no lease. */
+    boolean isDue(long locks, long events) {
+        return locks != locksSeen || events != eventsSeen;
+    }
+
+    private static long changeTime(FileStatus status) {
+        return status.changed() * SECOND + status.changedNanos();
     }
 
     /** The guest was sent the true time, so it may cache the pages that it reads next. */

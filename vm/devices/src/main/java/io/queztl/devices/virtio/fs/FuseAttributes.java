@@ -10,7 +10,6 @@ import io.queztl.devices.share.ShareException;
 import io.queztl.linux.FileStatus;
 import io.queztl.linux.FileSystemStatus;
 import io.queztl.linux.HostFolder.Entry;
-import io.queztl.linux.HostFolder.Inode;
 import org.jspecify.annotations.Nullable;
 
 /** The requests about attributes, of files and of the file system. */
@@ -25,7 +24,7 @@ final class FuseAttributes {
         boolean byHandle = (r.u32() & GETATTR_BY_HANDLE) != 0;
         r.skip(4);
         if (byHandle) {
-            reply(s, node, s.handles.get(r.u64()).file(), true);
+            s.replyAttributes(node, s.handles.get(r.u64()).file(), true);
         } else {
             get(s, node);
         }
@@ -34,17 +33,12 @@ final class FuseAttributes {
     static void get(FuseSession s, int node) {
         RangeLocks.Target open = s.handles.of(node);
         if (open != null) {
-            reply(s, node, open.file(), false);
+            s.replyAttributes(node, open.file(), false);
             return;
         }
         try (Entry entry = s.find(node)) {
-            reply(s, node, entry, false);
+            s.replyAttributes(node, entry, false);
         }
-    }
-
-    private static void reply(FuseSession s, int node, Inode file, boolean beforeRead) {
-        s.reply.u64(0).u64(0); // valid for no time
-        s.replyAttributes(node, file, file.status(), beforeRead);
     }
 
     static void set(FuseSession s, FuseRequest r) {
@@ -82,7 +76,7 @@ final class FuseAttributes {
             if ((which & (SET_ACCESSED | SET_MODIFIED)) != 0) {
                 entry.times(times);
             }
-            reply(s, node, entry, false);
+            s.replyAttributes(node, entry, false);
         }
     }
 

@@ -18,13 +18,16 @@ import io.queztl.linux.LinuxException;
 
 /**
  * The requests that open, read and write files and directories. The guest writes through its page
- * cache at once, drops that when it opens a file, and sends FSYNC itself for O_SYNC.
+ * cache at once, drops that when it opens a file that may have changed, and sends FSYNC itself for
+ * O_SYNC.
  */
 final class FuseFiles {
     private static final int PERMISSIONS = 0777;
 
     /** Before the name in {@code fuse_dirent}. */
     private static final int ENTRY = 24;
+
+    private static final int DT_REG = 8;
 
     private FuseFiles() {}
 
@@ -60,7 +63,8 @@ final class FuseFiles {
 
     private static void replyOpen(
             FuseSession s, int node, int access, OpenFile file, FileStatus status) {
-        s.reply.u64(s.handles.add(node, access, s.target(node, file, status)).number).u64(0);
+        Handle handle = s.handles.add(node, access, s.target(node, file, status));
+        s.reply.u64(handle.number).u32(s.cache.opened(handle, status) ? KEEP_CACHE : 0).u32(0);
     }
 
     /** CREATE, or TMPFILE for a file without a name. */
@@ -172,7 +176,7 @@ final class FuseFiles {
         s.reply.u32((int) written).u32(0);
     }
 
-    static void readDirectory(FuseSession s, FuseRequest r) {
+    static void readDirectory(FuseSession s, FuseRequest r, boolean plus) {
         Handle handle = s.handles.get(r.u64());
         long offset = r.u64();
         int room = (int) Math.min(Integer.toUnsignedLong(r.u32()), FuseReply.MAX_RESULTS);
@@ -180,11 +184,31 @@ final class FuseFiles {
         for (DirectoryEntry e : DirectoryEntry.read(s.share, handle.file(), root, offset, room)) {
             int length = e.name().length();
             int padding = -length & 7;
-            if (s.reply.length() + ENTRY + length + padding > room) {
+            if (s.reply.length() + (plus ? ENTRY_OUT : 0) + ENTRY + length + padding > room) {
                 break;
+            }
+            if (plus && !lookUpAhead(s, handle.node, e)) {
+                s.reply.zeros(ENTRY_OUT);
             }
             s.reply.u64(e.inode()).u64(e.next()).u32(length).u32(e.type());
             s.reply.text(e.name()).zeros(padding);
+        }
+    }
+
+    /** Replies with the lookup of a listed file, if the guest could keep that. */
+    private static boolean lookUpAhead(FuseSession s, int parent, DirectoryEntry listed) {
+        if (listed.type() != DT_REG || !s.cache.retainsFilesOf(parent)) {
+            return false;
+        }
+        try (Entry directory = s.find(parent);
+                Entry file = directory.find(listed.name())) {
+            if (file.type() != FileStatus.REGULAR) {
+                return false;
+            }
+            s.replyEntry(parent, listed.name(), file);
+            return true;
+        } catch (ShareException | LinuxException e) {
+            return false; // The guest's own lookup reports that.
         }
     }
 

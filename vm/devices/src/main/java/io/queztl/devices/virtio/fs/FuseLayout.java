@@ -19,6 +19,9 @@ final class FuseLayout {
     static final int OUT_HEADER = 16;
     static final int ROOT_ID = 1;
 
+    /** The size of {@code fuse_entry_out}. */
+    static final int ENTRY_OUT = 128;
+
     /** The most data of a read or write, in pages of 4 KiB and in bytes. */
     static final int MAX_PAGES = 256;
 
@@ -35,11 +38,12 @@ final class FuseLayout {
     static final int FLUSH = 25, INIT = 26, OPENDIR = 27, READDIR = 28, RELEASEDIR = 29;
     static final int FSYNCDIR = 30, GETLK = 31, SETLK = 32, SETLKW = 33, CREATE = 35;
     static final int INTERRUPT = 36, DESTROY = 38, BATCH_FORGET = 42, FALLOCATE = 43;
-    static final int RENAME2 = 45, LSEEK = 46, SYNCFS = 50, TMPFILE = 51;
+    static final int READDIRPLUS = 44, RENAME2 = 45, LSEEK = 46, SYNCFS = 50, TMPFILE = 51;
 
     // Flags of INIT.
     static final int ASYNC_READ = 1, POSIX_LOCKS = 1 << 1, BIG_WRITES = 1 << 5;
     static final int FLOCK_LOCKS = 1 << 10, AUTO_INVAL_DATA = 1 << 12;
+    static final int DO_READDIRPLUS = 1 << 13, READDIRPLUS_AUTO = 1 << 14;
     static final int PARALLEL_DIROPS = 1 << 18, HAS_MAX_PAGES = 1 << 22;
 
     /**
@@ -52,6 +56,9 @@ final class FuseLayout {
     static final int SET_MODE = 1, SET_USER = 1 << 1, SET_GROUP = 1 << 2, SET_SIZE = 1 << 3;
     static final int SET_ACCESSED = 1 << 4, SET_MODIFIED = 1 << 5, SET_BY_HANDLE = 1 << 6;
     static final int SET_ACCESSED_NOW = 1 << 7, SET_MODIFIED_NOW = 1 << 8, KILL_SET_ID = 1 << 11;
+
+    /** In the reply to OPEN: the cached pages of the file are current. */
+    static final int KEEP_CACHE = 1 << 1;
 
     static final int GETATTR_BY_HANDLE = 1;
     static final int FSYNC_DATA_ONLY = 1;

@@ -12,8 +12,8 @@ import io.queztl.devices.virtio.fs.VirtioFsState.Waiter;
 import io.queztl.linux.FileLocks;
 import io.queztl.linux.FileLocks.Kind;
 import io.queztl.linux.LinuxException;
-import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.concurrent.ConcurrentLinkedDeque;
 
 /**
  * The requests that take and release locks. A {@code flock} lock is the host's on the same open
@@ -30,8 +30,8 @@ final class FuseLocks {
     /** How many owners that wait for each other are found to be a deadlock, as in Linux. */
     private static final int LONGEST_CYCLE = 10;
 
-    /** Oldest first. */
-    final Deque<Waiter> waiters = new ArrayDeque<>();
+    /** Oldest first. The reset of a queue removes its own without the server's lock. */
+    final Deque<Waiter> waiters = new ConcurrentLinkedDeque<>();
 
     /** Whether the guest may have released a lock since the waiters were tried. */
     boolean released;
@@ -96,7 +96,7 @@ final class FuseLocks {
         if (waiters.size() >= MAX_WAITERS) {
             throw new ShareException(ENOLCK);
         }
-        waiters.add(new Waiter(HeldChain.of(chain), r.unique, request.flock, lock));
+        waiters.add(new Waiter(HeldChain.of(chain), r.unique, request.flock, lock, r.queue));
         return false;
     }
 
@@ -109,7 +109,7 @@ final class FuseLocks {
                         : s.ranges.conflictInside(handle.target().inode(), lock) == null
                                 && s.ranges.lock(handle.target(), lock);
         if (granted) {
-            s.locksTaken++;
+            s.cache.locked();
         }
         return granted;
     }

@@ -26,8 +26,12 @@ final class FuseNames {
 
     static void lookUp(FuseSession s, int parent, String name) {
         try (Entry directory = s.find(parent);
-                Entry entry = s.locator.child(directory, name)) {
-            s.replyEntry(parent, name, entry);
+                Entry entry = s.locator.childIfAny(directory, name)) {
+            if (entry == null) {
+                s.replyAbsent(parent);
+            } else {
+                s.replyEntry(parent, name, entry);
+            }
         } catch (LinuxException e) {
             // The parent is not a directory.
             throw e.errno() == ELOOP || e.errno() == ENOTDIR ? new ShareException(ESTALE) : e;
@@ -124,9 +128,11 @@ final class FuseNames {
         if (replaced != null && (from != to || !name.equals(newName))) {
             s.unlinked(to, newName, replaced);
         }
+        s.cache.renamed(to, newName);
         if (flags != FolderCalls.RENAME_EXCHANGE) {
             s.tree.renamed(from, name, to, newName);
         } else if (from != to || !name.equals(newName)) {
+            s.cache.renamed(from, name);
             s.tree.exchanged(from, name, to, newName);
         }
     }

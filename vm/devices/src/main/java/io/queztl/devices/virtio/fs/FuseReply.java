@@ -7,6 +7,7 @@ import io.queztl.devices.virtio.DescriptorChain;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 
 /** The reply that is being put together. The object is reused. */
 final class FuseReply {
@@ -46,7 +47,9 @@ final class FuseReply {
     }
 
     FuseReply zeros(int count) {
-        buffer.put(new byte[count]);
+        int start = buffer.position();
+        buffer.position(start + count);
+        Arrays.fill(bytes, start, start + count, (byte) 0);
         return this;
     }
 

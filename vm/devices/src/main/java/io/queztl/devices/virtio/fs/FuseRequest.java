@@ -8,8 +8,8 @@ import io.queztl.devices.virtio.DescriptorChain;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 
 /**
  * The request that is being served, copied out of the guest's memory except for the data of a
@@ -25,14 +25,17 @@ final class FuseRequest {
     private final byte[] bytes = new byte[MAX_ARGUMENTS];
     private final ByteBuffer buffer = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
 
+    /** The index of its queue among the request queues. */
+    int queue;
+
     int opcode;
     long unique;
     long node;
     int user;
     int group;
 
-    /** The results of {@link #name} so far. */
-    final List<String> names = new ArrayList<>();
+    /** The results of {@link #name} so far; the {@link FolderWatch} reads them on any thread. */
+    final List<String> names = new CopyOnWriteArrayList<>();
 
     /** Reads the next one; false if it has no header. */
     boolean begin(DescriptorChain chain) {

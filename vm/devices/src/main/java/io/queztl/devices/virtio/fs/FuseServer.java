@@ -4,13 +4,14 @@ import static io.queztl.devices.share.Errno.*;
 import static io.queztl.devices.virtio.fs.FuseLayout.*;
 import static io.queztl.devices.virtio.fs.FuseLayout.HANDLE_KILLPRIV_V2;
 
+import io.queztl.devices.share.InputGate;
+import io.queztl.devices.share.PathTree;
 import io.queztl.devices.share.Share;
 import io.queztl.devices.share.ShareException;
 import io.queztl.devices.virtio.DescriptorChain;
 import io.queztl.devices.virtio.MalformedRingException;
 import io.queztl.images.disk.ScatterList;
 import io.queztl.linux.LinuxException;
-import java.util.List;
 
 /**
  * A FUSE server for one guest and one {@link Share}; one thread at a time. The guest's kernel
@@ -23,6 +24,8 @@ final class FuseServer {
                     | BIG_WRITES
                     | FLOCK_LOCKS
                     | AUTO_INVAL_DATA
+                    | DO_READDIRPLUS
+                    | READDIRPLUS_AUTO
                     | PARALLEL_DIROPS
                     | HAS_MAX_PAGES
                     | HANDLE_KILLPRIV_V2;
@@ -32,27 +35,38 @@ final class FuseServer {
 
     final FuseReply reply = new FuseReply();
     final FuseLocks locks = new FuseLocks();
+    final FolderWatch watch;
     volatile FuseSession session;
 
     /** Whether the guest has ever mounted the folder. */
     boolean mounted;
 
     private final Share share;
+    private final Leases leases;
     private final FuseRequest request = new FuseRequest();
 
-    FuseServer(Share share) {
+    FuseServer(Share share, InputGate gate) {
         this.share = share;
-        session = new FuseSession(share, reply);
+        leases = new Leases(gate);
+        watch = new FolderWatch(leases);
+        session = new FuseSession(share, reply, leases, watch);
+        gate.addCheck(() -> {
+            if (leases.areInUse()) {
+                watch.poll();
+            }
+        });
     }
 
     /**
      * Serves a request.
      *
+     * @param queue the index of its queue among the request queues
      * @param list over guest RAM, for data
      * @return false if the request waits for a lock, so that its chain is not to be given back yet
      * @throws MalformedRingException if the chain has no header, or no room for one
      */
-    boolean serve(DescriptorChain chain, ScatterList list) {
+    boolean serve(int queue, DescriptorChain chain, ScatterList list) {
+        request.queue = queue;
         begin(chain);
         return finish(chain, list);
     }
@@ -85,7 +99,7 @@ final class FuseServer {
         reply.begin(request.unique);
         try {
             if (request.opcode != SETLK && request.opcode != SETLKW) {
-                dispatch(session, request, chain, list);
+                perform(session, request, chain, list);
             } else if (!locks.set(session, request, chain)) {
                 return false;
             }
@@ -113,10 +127,39 @@ final class FuseServer {
         }
     }
 
-    private void dispatch(FuseSession s, FuseRequest r, DescriptorChain chain, ScatterList list) {
+    private void perform(FuseSession s, FuseRequest r, DescriptorChain chain, ScatterList list) {
+        if (!s.cache.beginRequest() && r.opcode == OPEN) {
+            throw new ShareException(ESTALE); // Linux looks the whole path up again.
+        }
         if (FuseReplay.serve(s, r)) {
             return;
         }
+        if (!raisesEvents(s, r)) {
+            dispatch(s, r, chain, list);
+            return;
+        }
+        watch.beginOwnChange(r.names);
+        try {
+            dispatch(s, r, chain, list);
+        } finally {
+            watch.endOwnChange();
+        }
+    }
+
+    /** Whether the host's inotify reports a request; adds the names that are not its arguments. */
+    private static boolean raisesEvents(FuseSession s, FuseRequest r) {
+        return switch (r.opcode) {
+            case SYMLINK, MKNOD, MKDIR, LINK, UNLINK, RMDIR, RENAME, RENAME2, CREATE -> true;
+            case SETATTR, SETXATTR, REMOVEXATTR, WRITE, FALLOCATE, RELEASE -> {
+                int node = s.nodes.has(r.node) ? s.nodes.node(r.node) : PathTree.ROOT;
+                r.names.add(s.tree.name(node));
+                yield r.opcode != RELEASE || s.handles.isWritable(node);
+            }
+            default -> false;
+        };
+    }
+
+    private void dispatch(FuseSession s, FuseRequest r, DescriptorChain chain, ScatterList list) {
         switch (r.opcode) {
             case INIT -> init(r);
             case DESTROY -> {
@@ -142,7 +185,7 @@ final class FuseServer {
             case CREATE, TMPFILE -> FuseFiles.create(s, r, r.opcode == CREATE);
             case READ -> FuseFiles.read(s, r, chain, list);
             case WRITE -> FuseFiles.write(s, r, chain, list);
-            case READDIR -> FuseFiles.readDirectory(s, r);
+            case READDIR, READDIRPLUS -> FuseFiles.readDirectory(s, r, r.opcode == READDIRPLUS);
             case FSYNC, FSYNCDIR -> FuseFiles.sync(s, r);
             case FALLOCATE -> FuseFiles.allocate(s, r);
             case LSEEK -> FuseFiles.seek(s, r);
@@ -151,22 +194,6 @@ final class FuseServer {
             case FLUSH -> locks.flush(s, r);
             case RELEASE, RELEASEDIR -> locks.release(s, r);
             default -> throw new ShareException(ENOSYS);
-        }
-        if (s.changes instanceof HostChanges changes) {
-            dropOwnEvents(s, r, changes);
-        }
-    }
-
-    private static void dropOwnEvents(FuseSession s, FuseRequest r, HostChanges changes) {
-        switch (r.opcode) {
-            case SYMLINK, MKNOD, MKDIR, LINK, UNLINK, RMDIR, RENAME, RENAME2, CREATE ->
-                    changes.changedByGuest(s, r.names);
-            case SETATTR, SETXATTR, REMOVEXATTR, WRITE, FALLOCATE -> {
-                if (s.nodes.has(r.node)) {
-                    changes.changedByGuest(s, List.of(s.tree.name(s.nodes.node(r.node))));
-                }
-            }
-            default -> {}
         }
     }
 
@@ -187,6 +214,6 @@ final class FuseServer {
     /** Forgets the guest's nodes, and closes its files. Its waiters find their handles gone. */
     void reset() {
         session.close();
-        session = new FuseSession(share, reply);
+        session = new FuseSession(share, reply, leases, watch);
     }
 }

@@ -11,15 +11,8 @@ import io.queztl.linux.HostFolder.Entry;
 import io.queztl.linux.HostFolder.Inode;
 import io.queztl.linux.HostFolder.OpenFile;
 import io.queztl.linux.LinuxException;
-import org.jspecify.annotations.Nullable;
 
-/**
- * The guest's state for one mount.
- *
- * <p>The guest may cache no names and no attributes, since the device cannot revoke them. The one
- * exception saves a request for each directory on a path: the attributes that come with its lookup
- * are valid until the guest's next tick, which covers the permission check that follows.
- */
+/** The guest's state for one mount. */
 final class FuseSession {
     private static final int PERMISSIONS = 0777;
     private static final int SET_GROUP_ID = 02000;
@@ -32,23 +25,22 @@ final class FuseSession {
     final Unsynced unsynced = new Unsynced(tree);
     final RangeLocks ranges;
     final Locator locator;
+    final GuestCache cache;
 
-    /** How many locks the guest was granted. */
-    long locksTaken;
-
-    /** Null unless the host's changes are watched. */
-    @Nullable HostChanges changes;
-
-    FuseSession(Share share, FuseReply reply) {
+    FuseSession(Share share, FuseReply reply, Leases leases, FolderWatch watch) {
         this.share = share;
         this.reply = reply;
         ranges = new RangeLocks(share);
         locator = new Locator(share, nodes, handles);
+        cache = new GuestCache(share, nodes, handles, locator, leases, watch);
     }
 
     /** See {@link Locator#find}. */
     Entry find(int node) {
-        return locator.find(node);
+        if (nodes.type(node) == FileStatus.DIRECTORY) {
+            cache.track(node);
+        }
+        return locator.find(node, cache.isTracked(node));
     }
 
     /** A directory that is about to change. */
@@ -106,15 +98,27 @@ final class FuseSession {
         if (nodes.id(node) == 0) {
             nodes.identities.put(node, share.identity(status));
         }
-        reply.u64(nodes.lookedUp(node, status.type())).zeros(28).u32(directory ? 1 : 0);
-        replyAttributes(node, file, status, false);
+        reply.u64(nodes.lookedUp(node, status.type())).zeros(24);
+        FileStatus current = cache.found(node, file, status);
+        boolean leased = cache.leaseAttributes(node, current);
+        reply.u32((leased || !directory) && cache.leaseName(node) ? Leases.NANOS : 0);
+        // One tick of the guest covers the permission check that follows a directory's lookup.
+        reply.u32(leased ? Leases.NANOS : directory ? 1 : 0);
+        replyStatus(node, file, current, false);
         if (file instanceof Entry entry) {
             locator.pin(node, entry, status);
         }
-        if (changes != null && directory) {
-            changes.watch(nodes.id(node), file);
-        }
+
         return node;
+    }
+
+    /** Replies that a directory has no such name. */
+    void replyAbsent(int directory) {
+        if (cache.leaseAbsence(directory)) {
+            reply.zeros(32).u32(Leases.NANOS).zeros(92);
+        } else {
+            reply.error(ENOENT);
+        }
     }
 
     /**
@@ -139,25 +143,25 @@ final class FuseSession {
                 lookups,
                 node -> {
                     locator.forget(node);
-                    if (changes != null) {
-                        changes.forgotten((int) id);
-                    }
+                    cache.forgotten(node, (int) id);
                 });
     }
 
     /**
-     * Replies with {@code fuse_attr}.
+     * Replies with {@code fuse_attr_out}.
      *
      * @param beforeRead whether the guest asks in order to check its cache
      */
-    void replyAttributes(int node, Inode file, FileStatus s, boolean beforeRead) {
-        int modifiedNanos = s.modifiedNanos();
-        CacheStamp stamp = handles.stamp(node);
-        if (stamp != null && beforeRead) {
-            modifiedNanos = stamp.beforeRead(s, locksTaken);
-        } else if (stamp != null) {
-            stamp.toldTruth();
-        }
+    void replyAttributes(int node, Inode file, boolean beforeRead) {
+        FileStatus status = file.status();
+        boolean leased = cache.leaseAttributes(node, status);
+        reply.u64(0).u32(leased ? Leases.NANOS : 0).u32(0);
+        replyStatus(node, file, status, beforeRead && !leased);
+    }
+
+    /** Replies with {@code fuse_attr}. */
+    private void replyStatus(int node, Inode file, FileStatus s, boolean beforeRead) {
+        int modifiedNanos = cache.modifiedNanos(node, s, beforeRead);
         Notes.Note seen = share.notes().of(file, s);
         reply.u64(share.number(s)).u64(s.size()).u64(s.blocks());
         reply.u64(s.accessed()).u64(s.modified()).u64(s.changed());
@@ -174,6 +178,7 @@ final class FuseSession {
     /** Closes all files, which ends all locks. */
     void close() {
         ranges.reset();
+        cache.watch.removeAll();
         locator.close();
         handles.all().forEach(handles::makeStale);
     }

@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * <p>A node is a file's identity. Its place in the {@link PathTree} is only where the file was seen
  * last, so what is found there is compared with that identity. If the host has moved a directory,
  * its {@link Pins pin} gives the new path; without a pin, its last parent is searched. A directory
- * is always reached from the shared folder, so one that has left the folder is stale.
+ * that may have moved is reached from the shared folder, so one that has left the folder is stale.
  */
 final class Locator {
     /**
@@ -59,9 +59,13 @@ final class Locator {
         pins = new Pins(share);
     }
 
-    /** Returns the file of a node; ESTALE or ENOENT if it is lost. */
-    Entry find(int node) {
-        if (nodes.type(node) != FileStatus.DIRECTORY) {
+    /**
+     * Returns the file of a node; ESTALE or ENOENT if it is lost.
+     *
+     * @param inFolder whether it is known not to have left the shared folder
+     */
+    Entry find(int node, boolean inFolder) {
+        if (inFolder || nodes.type(node) != FileStatus.DIRECTORY) {
             if (pins.get(node) instanceof Entry pin) {
                 return pin.duplicate();
             }
@@ -127,7 +131,7 @@ final class Locator {
         try {
             FileStatus status = entry.status();
             same = is(node, status);
-            if (same && status.type() == FileStatus.DIRECTORY) {
+            if (same) {
                 pin(node, entry, status);
             }
             return same ? entry : null;
@@ -292,6 +296,11 @@ final class Locator {
     /** What has a name in a directory; the guest's kernel has checked the permissions. */
     Entry child(Entry directory, String name) {
         return share.entitled(directory, () -> directory.find(name));
+    }
+
+    /** Like {@link #child}, but null if there is no such name. */
+    @Nullable Entry childIfAny(Entry directory, String name) {
+        return share.entitled(directory, () -> directory.findIfAny(name)).orElse(null);
     }
 
     /** Returns the node for a file that has a name in a directory, retained for the caller. */

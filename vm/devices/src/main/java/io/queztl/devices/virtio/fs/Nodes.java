@@ -51,6 +51,11 @@ final class Nodes {
         return id == ROOT_ID || id == (int) id && known.node((int) id) >= 0;
     }
 
+    /** How many IDs the guest has, without the root's. */
+    int count() {
+        return known.size();
+    }
+
     /** All IDs but the root's. */
     int[] ids() {
         return known.numbers();

@@ -3,7 +3,6 @@ package io.queztl.devices.virtio.fs;
 import io.queztl.devices.share.Share;
 import io.queztl.linux.FileStatus;
 import io.queztl.linux.HostFolder.Entry;
-import io.queztl.linux.LinuxException;
 import java.util.LinkedHashMap;
 import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
@@ -45,15 +44,11 @@ final class Pins {
         if (get(node) == null
                 && status.device() == share.home()
                 && (directory || pinsFiles && status.size() <= LARGEST_FILE)) {
-            try {
-                put(
-                        directory ? lasting : brief,
-                        directory ? MOST_LASTING : MOST_BRIEF,
-                        node,
-                        file.duplicate());
-            } catch (LinuxException e) {
-                // The process has no descriptor left; the node still has its path.
-            }
+            put(
+                    directory ? lasting : brief,
+                    directory ? MOST_LASTING : MOST_BRIEF,
+                    node,
+                    file.duplicate());
         }
     }
 

@@ -132,7 +132,8 @@ final class SessionSnapshot {
                 s.ranges.all(),
                 waiting,
                 folder(s),
-                deleted);
+                deleted,
+                s.cache.leases.areInUse());
     }
 
     private static VirtioFsState.@Nullable Folder folder(FuseSession s) {
@@ -146,6 +147,7 @@ final class SessionSnapshot {
 
     /** Fills an empty session. */
     static void restore(FuseSession s, VirtioFsState state) {
+        s.cache.leases.restore(state.leased());
         boolean sameFolder = state.folder() != null && state.folder().equals(folder(s));
         state.nodes().forEach(node -> s.nodes.restore(node, sameFolder));
         Map<Integer, VirtioFsState.Deleted> deleted = new HashMap<>();

@@ -3,31 +3,39 @@ package io.queztl.devices.virtio.fs;
 import static io.queztl.devices.share.Errno.EINTR;
 import static io.queztl.devices.virtio.fs.FuseLayout.OUT_HEADER;
 
+import io.queztl.devices.share.InputGate;
 import io.queztl.devices.share.RetryTimer;
 import io.queztl.devices.share.Share;
 import io.queztl.devices.share.ShareException;
 import io.queztl.devices.virtio.DescriptorChain;
 import io.queztl.devices.virtio.MalformedRingException;
 import io.queztl.devices.virtio.VirtioDevice;
+import io.queztl.devices.virtio.VirtioDeviceState;
 import io.queztl.devices.virtio.Virtqueue;
+import io.queztl.devices.virtio.VirtqueueState;
 import io.queztl.devices.virtio.fs.VirtioFsState.Waiter;
 import io.queztl.images.disk.ScatterList;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.machine.state.Snapshottable;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A folder of the host for the guest: the file system device (VirtIO 1.2, section 5.11), without a
- * DAX window. One worker serves both queues with a {@link FuseServer}.
+ * DAX window. One worker serves all queues with a {@link FuseServer}.
  *
  * <p>A guest waits for most requests one by one, and waking the worker and then the vCPU costs more
  * than the request. So on a local file system the notifying vCPU serves short requests itself. When
- * one of them has waited for the host's disk, the worker takes over for a while.
+ * they wait for the host's disk, the worker takes over for a while. Each vCPU has its own request
+ * queue, so that it also gets the reply's interrupt (since Linux 6.10).
  */
 public final class VirtioFs extends VirtioDevice implements Snapshottable<VirtioFsState> {
     /** VirtIO device type. */
@@ -38,19 +46,30 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
 
     static final int QUEUE_SIZE = 1024;
 
-    /** The queue of all requests that have a reply; queue 0 is for the others. */
+    /** The first queue of the requests that have a reply; queue 0 is for the others. */
     private static final int REQUESTS = 1;
+
+    private static final int MOST_REQUEST_QUEUES = 8;
+
+    /** How long a vCPU waits for the request of another; waking the worker takes longer. */
+    private static final long SPIN_NANOS = 100_000;
 
     private static final int TAG_BYTES = 36;
 
-    /** The most data that a vCPU moves for a request. */
-    private static final int NOW_BYTES = 64 << 10;
+    /** The most data that a vCPU moves for a request: Linux's read-ahead, with headers. */
+    private static final int NOW_BYTES = 132 << 10;
 
-    /** How long a vCPU serves after one notification; a request that takes longer was slow. */
+    /** How long a vCPU serves after one notification. */
     private static final long NOW_NANOS = 2_000_000;
 
-    /** After a slow request, the worker serves for this many times its duration. */
-    private static final int SLOW_FACTOR = 10;
+    /** Above this mean time, requests wait for the host's disk, and not for a pause of the JVM. */
+    private static final long SLOW_NANOS = 1_000_000;
+
+    /** About how many requests that mean covers. */
+    private static final int MEAN_OF = 32;
+
+    /** How long the worker serves after slow requests. */
+    private static final long WORKER_NANOS = 100_000_000;
 
     private final Share share;
     private final String tag;
@@ -58,12 +77,17 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
     private final DescriptorChain chain;
     private final ScatterList list;
     private final RetryTimer retry;
-    private volatile boolean retryDue;
+    private final int requestQueues;
+
+    /** A bit for each queue whose waiters are to be tried again. */
+    private final AtomicInteger retryDue = new AtomicInteger();
+
     private volatile boolean busy;
 
     /** Guards the server. A vCPU only tries it, after the queue's lock. */
     private final ReentrantLock serving = new ReentrantLock();
 
+    private long meanNanos; // guarded by serving
     private final boolean local;
     private volatile long slowUntil = System.nanoTime();
 
@@ -71,27 +95,31 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
      * @param name for threads and messages
      * @param share closed with this device
      * @param tag what the guest mounts, at most 36 ASCII characters
+     * @param cpus the number of the guest's vCPUs
+     * @param gate is passed by all input to this guest
      */
-    public VirtioFs(String name, GuestMemory memory, Share share, String tag) {
-        super(name, DEVICE_ID, memory, TAG_BYTES + 4, 1, QUEUE_SIZE, QUEUE_SIZE);
+    public VirtioFs(
+            String name, GuestMemory memory, Share share, String tag, int cpus, InputGate gate) {
+        super(name, DEVICE_ID, memory, TAG_BYTES + 4, 1, queueSizes(cpus));
+        requestQueues = Math.min(cpus, MOST_REQUEST_QUEUES);
         this.share = share;
         this.tag = tag;
         local = share.isLocal();
-        server = new FuseServer(share);
+        server = new FuseServer(share, gate);
         chain = new DescriptorChain(memory);
         list = new ScatterList(memory.ram());
-        retry =
-                new RetryTimer(
-                        name,
-                        () -> {
-                            retryDue = true;
-                            kick(REQUESTS);
-                        });
+        retry = new RetryTimer(name, this::wakeWaiters);
         byte[] ascii = tag.getBytes(StandardCharsets.US_ASCII);
         for (int i = 0; i < ascii.length; i++) {
             setConfig(i, 1, ascii[i]);
         }
-        setConfig(TAG_BYTES, 4, 1); // the number of request queues
+        setConfig(TAG_BYTES, 4, requestQueues);
+    }
+
+    private static int[] queueSizes(int cpus) {
+        int[] sizes = new int[REQUESTS + Math.min(cpus, MOST_REQUEST_QUEUES)];
+        Arrays.fill(sizes, QUEUE_SIZE);
+        return sizes;
     }
 
     /** What the guest mounts. */
@@ -105,7 +133,7 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
      * @throws io.queztl.linux.LinuxException if the user has too many inotify instances
      */
     public HostChanges hostChanges() {
-        return new HostChanges(() -> server.session, serving);
+        return new HostChanges(server, serving);
     }
 
     @Override
@@ -125,8 +153,10 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
 
     @Override
     protected boolean processNow(int queue, Virtqueue ring) {
-        if (!serving.tryLock()) {
-            return false;
+        for (long start = System.nanoTime(); !serving.tryLock(); Thread.onSpinWait()) {
+            if (System.nanoTime() - start > SPIN_NANOS) {
+                return false;
+            }
         }
         try {
             return !share.filling() && server.locks.waiters.isEmpty() && serveShort(queue, ring);
@@ -141,16 +171,22 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
         do {
             ring.disableNotifications();
             while (ring.pop(chain)) {
+                long begun = System.nanoTime();
                 if (chain.readable() + chain.writable() > NOW_BYTES
                         || !server.serveShort(chain, list)) {
                     ring.unpop(chain);
                     return false;
                 }
+                long now = System.nanoTime();
                 ring.push(chain, chain.written());
                 complete(queue, ring);
-                long now = System.nanoTime();
-                if (now - start > NOW_NANOS) {
-                    slowUntil = now + SLOW_FACTOR * (now - start);
+                meanNanos += (now - begun - meanNanos) / MEAN_OF;
+                if (meanNanos > SLOW_NANOS) {
+                    meanNanos = SLOW_NANOS / 2;
+                    slowUntil = now + WORKER_NANOS;
+                    return false;
+                }
+                if (now - start > NOW_NANOS && ring.waiting()) {
                     return false;
                 }
             }
@@ -181,7 +217,7 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
                 if (serve(queue)) {
                     ring.push(chain, chain.written());
                     complete(queue, ring);
-                } else if (queue != REQUESTS) {
+                } else if (queue < REQUESTS) {
                     throw new MalformedRingException("a lock request in the wrong queue");
                 }
                 retryWaiters(queue, ring);
@@ -196,7 +232,7 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
     private boolean serve(int queue) {
         busy = true;
         try {
-            return unlocked(queue, () -> server.serve(chain, list) ? 1 : 0) == 1;
+            return unlocked(queue, () -> server.serve(queue - REQUESTS, chain, list) ? 1 : 0) == 1;
         } catch (IOException e) {
             throw new IllegalStateException(e); // the server throws none
         } finally {
@@ -204,17 +240,30 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
         }
     }
 
+    private void wakeWaiters() {
+        retryDue.set(-1);
+        for (int i = 0; i < requestQueues; i++) {
+            kick(REQUESTS + i);
+        }
+    }
+
     /** Replies to the waiters that can have their lock now, or have received a signal. */
     private void retryWaiters(int queue, Virtqueue ring) {
         FuseLocks locks = server.locks;
-        if (queue != REQUESTS || locks.waiters.isEmpty()) {
+        if (locks.waiters.isEmpty()) {
             return;
         }
-        if (retryDue || locks.released) {
-            retryDue = false;
+        if (locks.released) {
             locks.released = false;
+            wakeWaiters();
+        }
+        int bit = 1 << queue;
+        if ((retryDue.getAndUpdate(due -> due & ~bit) & bit) != 0) {
             for (Iterator<Waiter> all = locks.waiters.iterator(); all.hasNext(); ) {
                 Waiter waiter = all.next();
+                if (waiter.queue() != queue - REQUESTS) {
+                    continue;
+                }
                 int errno =
                         PendingSignal.isNoted(memory, waiter.chain())
                                 ? EINTR
@@ -235,9 +284,7 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
 
     @Override
     protected void queueReset(int queue) {
-        if (queue == REQUESTS) {
-            server.locks.waiters.clear();
-        }
+        server.locks.waiters.removeIf(waiter -> waiter.queue() == queue - REQUESTS);
     }
 
     @Override
@@ -279,11 +326,11 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
     @Override
     public void restore(VirtioFsState state) {
         if (state.waiting().size() > FuseLocks.MAX_WAITERS
-                || !state.waiting().stream().allMatch(waiter -> FuseLocks.isValid(waiter.lock()))) {
+                || !state.waiting().stream().allMatch(this::isValid)) {
             throw new IllegalArgumentException("the saved lock requests are invalid");
         }
         atRest(() -> {
-            restoreCommon(state.common());
+            restoreCommon(withAllQueues(state.common()));
             deviceReset();
             share.restoreFilling(state.filling());
             server.mounted = !state.filling();
@@ -298,10 +345,28 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
         });
     }
 
+    private boolean isValid(Waiter waiter) {
+        return FuseLocks.isValid(waiter.lock())
+                && waiter.queue() >= 0
+                && waiter.queue() < requestQueues;
+    }
+
+    /** The device of an earlier version had one request queue; its driver ignores the others. */
+    private VirtioDeviceState withAllQueues(VirtioDeviceState saved) {
+        List<VirtqueueState> queues = new ArrayList<>(saved.queues());
+        if (queues.size() == REQUESTS + 1) {
+            queues.addAll(
+                    Collections.nCopies(requestQueues - 1, VirtqueueState.initial(QUEUE_SIZE)));
+        }
+        return new VirtioDeviceState(
+                saved.status(), saved.driverFeatures(), saved.configGeneration(), queues);
+    }
+
     @Override
     public void close() {
         super.close();
         retry.close();
+        server.watch.close();
         // A request that hangs on the host keeps its files, so that close does not block forever.
         if (!busy) {
             server.reset();

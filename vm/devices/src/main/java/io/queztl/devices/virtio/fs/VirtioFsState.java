@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param waiting its requests that wait for a lock, oldest first
  * @param folder the identity of the shared folder; null in the state of an earlier version
  * @param deleted the files that it has open, and that have no name any more
+ * @param leased whether it may use cached names and attributes without asking
  */
 public record VirtioFsState(
         VirtioDeviceState common,
@@ -28,7 +29,8 @@ public record VirtioFsState(
         List<RangeLock> locks,
         List<Waiter> waiting,
         @Nullable Folder folder,
-        @Nullable List<Deleted> deleted) {
+        @Nullable List<Deleted> deleted,
+        boolean leased) {
     /** The {@link io.queztl.devices.share.FileId} of the shared folder; a copy has another. */
     public record Folder(long inode, int birth) {}
 
@@ -74,6 +76,7 @@ public record VirtioFsState(
      *
      * @param unique the guest's number of the request
      * @param flock whether it is for a {@code flock} lock, whose range and owner do not matter
+     * @param queue the index of its queue among the request queues
      */
-    public record Waiter(HeldChain chain, long unique, boolean flock, RangeLock lock) {}
+    public record Waiter(HeldChain chain, long unique, boolean flock, RangeLock lock, int queue) {}
 }

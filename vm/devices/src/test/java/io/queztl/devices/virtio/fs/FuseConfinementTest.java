@@ -92,7 +92,7 @@ class FuseConfinementTest extends FuseFixture {
         ok(INIT, 0, MAJOR, MINOR, 0, 0);
         VirtioFsState after = ((VirtioFs) device).state();
         Share empty = share(true, true);
-        VirtioFs restored = closedLater(new VirtioFs("restored", memory, empty, "tag"));
+        VirtioFs restored = closedLater(new VirtioFs("restored", memory, empty, "tag", 1, gate));
         restored.restore(before);
         assertThat(empty.writable()).isTrue();
         restored.restore(after);
@@ -115,7 +115,8 @@ class FuseConfinementTest extends FuseFixture {
                         s.locks(),
                         s.waiting(),
                         s.folder(),
-                        s.deleted()));
+                        s.deleted(),
+                        s.leased()));
         assertThat(readOnly.writable()).isFalse();
         assertThat(fs.state().files())
                 .containsExactly(new VirtioFsState.File(handle, 0, O_RDWR, F_UNLCK, 0));
@@ -131,7 +132,8 @@ class FuseConfinementTest extends FuseFixture {
                                         List.of(),
                                         List.of(),
                                         null,
-                                        null)))
+                                        null,
+                                        false)))
                 .isInstanceOf(IllegalArgumentException.class);
     }
 

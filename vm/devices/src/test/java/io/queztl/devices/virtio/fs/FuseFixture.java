@@ -4,11 +4,13 @@ import static io.queztl.devices.virtio.fs.FuseLayout.*;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.devices.share.DefaultOwner;
+import io.queztl.devices.share.InputGate;
 import io.queztl.devices.share.Share;
 import io.queztl.devices.virtio.VirtioDevice;
 import io.queztl.devices.virtio.VirtioDeviceFixture;
 import io.queztl.linux.HostFolder;
 import io.queztl.machine.memory.GuestMemory;
+import io.queztl.testkit.time.ManualTimers;
 import io.queztl.testkit.virtio.VirtqueueDriver;
 import io.queztl.testkit.virtio.VirtqueueDriver.Buffer;
 import java.nio.ByteBuffer;
@@ -36,6 +38,8 @@ abstract class FuseFixture extends VirtioDeviceFixture {
 
     @TempDir Path temporary = Path.of("");
     Path shared = Path.of("");
+    final ManualTimers clock = new ManualTimers();
+    final InputGate gate = new InputGate(clock);
     final List<String> warnings = new CopyOnWriteArrayList<>();
     private final List<AutoCloseable> opened = new ArrayList<>();
 
@@ -62,7 +66,7 @@ abstract class FuseFixture extends VirtioDeviceFixture {
     protected VirtioDevice create(GuestMemory ram) throws Exception {
         shared = Files.createDirectory(temporary.resolve("shared"));
         Files.writeString(shared.resolve("file"), "content");
-        return new VirtioFs("share", ram, share(false, false), "tag");
+        return new VirtioFs("share", ram, share(false, false), "tag", 1, gate);
     }
 
     /** The folder as one more VM has it. */
@@ -79,7 +83,7 @@ abstract class FuseFixture extends VirtioDeviceFixture {
 
     final void replaceDevice(Share share) {
         device.close();
-        device = new VirtioFs("share", memory, share, "tag");
+        device = new VirtioFs("share", memory, share, "tag", 1, gate);
         attachBus();
         startDriver();
     }

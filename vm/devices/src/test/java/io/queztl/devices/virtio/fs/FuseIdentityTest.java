@@ -54,7 +54,8 @@ class FuseIdentityTest extends FuseFixture {
                         s.locks(),
                         s.waiting(),
                         s.folder(),
-                        s.deleted()));
+                        s.deleted(),
+                        s.leased()));
     }
 
     @Test

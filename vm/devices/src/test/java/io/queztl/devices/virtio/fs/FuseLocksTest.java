@@ -103,7 +103,8 @@ class FuseLocksTest extends FuseFixture {
         assertThat(fs.state()).isEqualTo(saved);
         assertThat(FileLocks.flock(host, Kind.READ)).isFalse();
 
-        VirtioFs fork = closedLater(new VirtioFs("fork", memory, share(false, false), "tag"));
+        VirtioFs fork =
+                closedLater(new VirtioFs("fork", memory, share(false, false), "tag", 1, gate));
         fork.restore(saved);
         assertThat(fork.state().files()).allMatch(file -> file.node() == 0);
         assertThat(warnings).singleElement().asString().contains("'file'");

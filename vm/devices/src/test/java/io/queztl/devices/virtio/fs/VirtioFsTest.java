@@ -3,11 +3,13 @@ package io.queztl.devices.virtio.fs;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.devices.share.DefaultOwner;
+import io.queztl.devices.share.InputGate;
 import io.queztl.devices.share.Share;
 import io.queztl.devices.virtio.VirtioDevice;
 import io.queztl.devices.virtio.VirtioDeviceContract;
 import io.queztl.linux.HostFolder;
 import io.queztl.machine.memory.GuestMemory;
+import io.queztl.testkit.time.ManualTimers;
 import io.queztl.testkit.virtio.VirtqueueDriver.Buffer;
 import java.nio.file.Path;
 import java.util.List;
@@ -28,7 +30,9 @@ class VirtioFsTest extends VirtioDeviceContract {
                 "share",
                 ram,
                 new Share(opened, false, new DefaultOwner(0, 0, false), false, line -> {}),
-                "tag");
+                "tag",
+                1,
+                new InputGate(new ManualTimers()));
     }
 
     @AfterEach
