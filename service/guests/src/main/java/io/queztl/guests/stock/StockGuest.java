@@ -1,6 +1,7 @@
 package io.queztl.guests.stock;
 
 import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.FileIdentity;
@@ -8,6 +9,8 @@ import io.queztl.base.files.FolderWriter;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.linux.DurableFiles;
+import io.queztl.vmm.boot.BootException;
+import io.queztl.vmm.boot.BootLoader;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -70,6 +73,30 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
     /** Returns this guest with another kernel, whose modules are in {@code folder}. */
     public StockGuest with(Path otherKernel, String otherRelease, Path folder) {
         return new StockGuest(otherKernel, busybox, otherRelease, folder);
+    }
+
+    /** Returns the file that Queztl boots: the kernel's unpacked copy, if it has one. */
+    public Path bootFile() {
+        return Files.isRegularFile(unpacked()) ? unpacked() : kernel;
+    }
+
+    private Path unpacked() {
+        return kernel.resolveSibling("unpacked-" + kernel.getFileName());
+    }
+
+    /** Writes that copy if it can; the caller holds the folder's lock. */
+    private StockGuest unpack() {
+        Path part = Path.of(unpacked() + DurableFiles.PART);
+        try {
+            if (BootLoader.unpack(kernel, part)) {
+                DurableFiles.publish(part, unpacked());
+            }
+        } catch (IOException | BootException e) {
+            DebugLog.ended(StockGuest.class, "the unpacking of the kernel", e);
+        } finally {
+            CacheFolder.delete(part);
+        }
+        return this;
     }
 
     static final String BUSYBOX_PACKAGE = "busybox-static";
@@ -200,7 +227,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         Path work = WorkFolder.make(folder, "apt");
         try {
             PackageSource packages = PackageSource.open(work, sources, cache.home(), _ -> {});
-            String newest = packages.update(Flavour.CLOUD.packages);
+            String newest = newestPackage(packages, Flavour.CLOUD);
             return "the package sources list %s and %s, which the first run downloads"
                     .formatted(
                             kernelPackages(packages, newest).getFirst(),
@@ -280,6 +307,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
                 throw new IOException("the files of the stock kernel are incomplete");
             }
             CacheFolder.delete(folder.resolve(PROPERTIES));
+            CacheFolder.delete(folder.resolve(String.valueOf(guest.unpacked().getFileName())));
             for (Path part : guest.parts()) {
                 if (!work.equals(part.getParent()) || !part.equals(part.normalize())) {
                     throw new IOException("the stock kernel names a file outside its folder");
@@ -340,6 +368,19 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         }
     }
 
+    /**
+     * Returns the package that depends on the newest kernel. Debian 12 has 6.12 beside its default
+     * of 6.1, which takes a page fault for each 4 KiB of a small heap.
+     */
+    private static String newestPackage(PackageSource packages, Flavour flavour)
+            throws IOException {
+        String usual = packages.update(flavour.packages);
+        String newer = usual.replace("linux-image-", "linux-image-6.12-");
+        return packages.version(usual).startsWith("6.1.") && !packages.version(newer).isEmpty()
+                ? newer
+                : usual;
+    }
+
     /** Returns the kernel's package, followed by any packages with its modules. */
     private static List<String> kernelPackages(PackageSource apt, String newest)
             throws IOException {
@@ -367,7 +408,11 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         Path work = WorkFolder.make(folder, "apt");
         try {
             return fetch(
-                    PackageSource.open(work, sources, home, progress), folder, flavour, progress);
+                            PackageSource.open(work, sources, home, progress),
+                            folder,
+                            flavour,
+                            progress)
+                    .unpack();
         } finally {
             CacheFolder.delete(work);
         }
@@ -377,7 +422,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
     public static StockGuest fetch(
             PackageSource packages, Path folder, Flavour flavour, Consumer<String> progress)
             throws IOException {
-        List<String> names = kernelPackages(packages, packages.update(flavour.packages));
+        List<String> names = kernelPackages(packages, newestPackage(packages, flavour));
         String release = names.getFirst().replaceFirst("^linux-image-(unsigned-)?", "");
         StockGuest guest =
                 new StockGuest(
@@ -393,6 +438,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         progress.accept(packages.announcement(BUSYBOX_PACKAGE));
         DebArchive busybox = new DebArchive(packages.download(BUSYBOX_PACKAGE));
 
+        Files.deleteIfExists(guest.unpacked());
         Provenance provenance = new Provenance(guest.licenses());
         KernelPackages.unpack(
                 files, guest.kernel, Files.createDirectories(guest.modules), provenance);

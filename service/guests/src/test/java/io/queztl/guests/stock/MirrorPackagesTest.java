@@ -130,6 +130,27 @@ class MirrorPackagesTest {
     }
 
     @Test
+    void series612_isPreferredOnlyTo61() throws Exception {
+        String name = "linux-image-6.12.3+deb-cloud-amd64";
+        mirror.add(
+                suite,
+                "linux-image-6.12-cloud-amd64",
+                "6.12.3",
+                "Depends: " + name + "\n",
+                Map.of());
+        mirror.add(suite, name, "6.12.3", "", Map.of("boot/vmlinuz-1", "6.12.3"));
+        mirror.sign(suite, "rsa", "");
+        trust("rsa.gpg", suite);
+        assertThat(obtain().kernel()).hasContent("6.12.3");
+
+        CacheFolder.delete(cache().root());
+        addKernel(suite + "-security", "6.17.1-1");
+        mirror.sign(suite + "-security", "rsa", "");
+        trust("rsa.gpg", "%1$s-security %1$s".formatted(suite));
+        assertThat(obtain().kernel()).hasContent("6.17.1-1");
+    }
+
+    @Test
     void mirrorInAFolder_isRead() throws Exception {
         sources(
                 "test.list",

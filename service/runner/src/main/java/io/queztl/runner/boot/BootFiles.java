@@ -246,7 +246,7 @@ public final class BootFiles implements AutoCloseable {
         if (kernel == null || stockInitrd) {
             StockGuest guest = GuestKernel.obtain(home, linux, devices.flavour(), progress);
             if (kernel == null) {
-                config = config.withKernel(guest.kernel());
+                config = config.withKernel(guest.bootFile());
             }
             if (stockInitrd) {
                 Path file = files.folder().resolve("initrd");

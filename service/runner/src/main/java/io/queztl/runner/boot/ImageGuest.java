@@ -147,7 +147,7 @@ public final class ImageGuest {
         RootInitramfs.write(initrd, guest, modules, privileged, devices.prebooted() ? null : own);
         devices.addGpuDriver(home, initrd);
         settings = devices.prebooted() ? own : null;
-        return config.withKernel(guest.kernel())
+        return config.withKernel(guest.bootFile())
                 .withInitrd(initrd)
                 .withCommandLine(withHostName(config.commandLine()))
                 .withDevices(devices(disk, config.devices(), pulled.config(), account));

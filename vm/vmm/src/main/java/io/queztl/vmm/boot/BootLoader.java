@@ -4,10 +4,12 @@ import io.queztl.machine.memory.GuestMemory;
 import io.queztl.vmm.boot.BootException.Code;
 import io.queztl.vmm.boot.BootRequest.Protocol;
 import io.queztl.vmm.layout.Layout;
+import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.nio.CharBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 
 /**
  * Loads a kernel and its accompanying files into a guest's memory. The format is detected from the
@@ -41,6 +43,21 @@ public final class BootLoader {
                     Code.UNREADABLE,
                     "cannot read kernel %s completely: check the file and its disk",
                     request.kernel());
+        }
+    }
+
+    /**
+     * Copies a bzImage with its payload unpacked, which saves a second of each boot. The copy has
+     * no decompressor, so only this class can load it.
+     *
+     * @return false if the kernel is not a compressed bzImage, or too large
+     * @throws BootException if it is damaged
+     */
+    public static boolean unpack(Path kernel, Path target) throws IOException {
+        try (Arena arena = Arena.ofConfined()) {
+            Bytes file = new Bytes(BootFile.map("kernel", kernel, arena));
+            return BzImage.matches(file)
+                    && new BzImage(kernel.toString(), file).writeUnpacked(target);
         }
     }
 

@@ -2,7 +2,11 @@ package io.queztl.vmm.boot;
 
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.vmm.boot.BootException.Code;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.RandomAccessFile;
 import java.lang.foreign.MemorySegment;
+import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /** A Linux bzImage: its setup header and its payload (Linux documentation, arch/x86/boot.rst). */
@@ -20,6 +24,7 @@ final class BzImage {
     /** The size the payload expands to; gzip has it in its format, the others get it appended. */
     private static final int SIZE_TRAILER = 4;
 
+    private static final int MAX_UNPACKED = 256 << 20;
     private static final int MOST_OF_VERSION = 60;
 
     private final String name;
@@ -90,16 +95,7 @@ final class BzImage {
      * @throws BootException if it is damaged or does not fit
      */
     ElfKernel load(GuestMemory memory) {
-        int sectors = file.u8(0x1f1);
-        long protectedMode = (long) SECTOR * ((sectors == 0 ? DEFAULT_SETUP_SECTORS : sectors) + 1);
-        long start = protectedMode + file.u32(0x248);
-        long bytes = file.u32(0x24c);
-        if (!file.has(start, bytes)) {
-            throw damaged(
-                    "its payload of %d bytes at 0x%x goes past its end at 0x%x"
-                            .formatted(bytes, start, file.size()));
-        }
-        Bytes payload = file.slice(start, bytes);
+        Bytes payload = payload();
         if (ElfKernel.matches(payload)) {
             ElfKernel elf = new ElfKernel(name, payload);
             elf.load(memory);
@@ -122,13 +118,12 @@ final class BzImage {
                             + " instead",
                     name);
         }
-        long packed = compression == Compression.GZIP ? bytes : Math.max(0, bytes - SIZE_TRAILER);
         Loading loading = new Loading(memory);
         try {
             long size =
                     Unpacker.unpack(
                             compression,
-                            payload.slice(0, packed).segment(),
+                            packed(compression, payload),
                             true,
                             loading.limit,
                             loading);
@@ -139,6 +134,52 @@ final class BzImage {
             }
             throw damaged(
                     "its %s payload cannot be unpacked: %s".formatted(compression, e.reason()));
+        }
+    }
+
+    private long payloadStart() {
+        int sectors = file.u8(0x1f1);
+        return (long) SECTOR * ((sectors == 0 ? DEFAULT_SETUP_SECTORS : sectors) + 1)
+                + file.u32(0x248);
+    }
+
+    private Bytes payload() {
+        long start = payloadStart();
+        long bytes = file.u32(0x24c);
+        if (!file.has(start, bytes)) {
+            throw damaged(
+                    "its payload of %d bytes at 0x%x goes past its end at 0x%x"
+                            .formatted(bytes, start, file.size()));
+        }
+        return file.slice(start, bytes);
+    }
+
+    private static MemorySegment packed(Compression compression, Bytes payload) {
+        int trailer = compression == Compression.GZIP ? 0 : SIZE_TRAILER;
+        return payload.slice(0, Math.max(0, payload.size() - trailer)).segment();
+    }
+
+    /** See {@link BootLoader#unpack}. */
+    boolean writeUnpacked(Path target) throws IOException {
+        Bytes payload = payload();
+        Compression compression = Compression.detect(payload, 0);
+        if (compression == null) {
+            return false;
+        }
+        try (InputStream in =
+                        compression.open(
+                                new SegmentInputStream(packed(compression, payload)), true);
+                RandomAccessFile out = new RandomAccessFile(target.toFile(), "rw")) {
+            out.setLength(0);
+            out.write(file.copy(0, (int) payloadStart()));
+            byte[] chunk = new byte[Unpacker.CHUNK];
+            int size = 0;
+            for (int n; size < MAX_UNPACKED && (n = in.read(chunk)) >= 0; size += n) {
+                out.write(chunk, 0, n);
+            }
+            out.seek(0x24c);
+            out.writeInt(Integer.reverseBytes(size));
+            return size < MAX_UNPACKED;
         }
     }
 
