@@ -21,7 +21,8 @@ public final class Assembler {
             LOAD = 0x8B,
             STORE = 0x89,
             LEA = 0x8D;
-    public static final int LOAD_ZERO_EXTENDED_16 = MAP_0F | 0xB7;
+    public static final int LOAD_ZERO_EXTENDED_8 = MAP_0F | 0xB6,
+            LOAD_ZERO_EXTENDED_16 = MAP_0F | 0xB7;
 
     /** Condition codes. */
     public static final int ABOVE_OR_EQUAL = 3,
@@ -231,6 +232,21 @@ public final class Assembler {
 
     public void bind(int label) {
         labels[label] = length;
+    }
+
+    /** Returns a label for a position outside the code, which then cannot be moved. */
+    int labelAt(int position) {
+        int label = label();
+        labels[label] = position;
+        return label;
+    }
+
+    /** Loads the address of a label into one of the first eight registers. */
+    void loadAddress(int register, int label) {
+        int8(0x48);
+        int8(LEA);
+        int8(register << 3 | 5);
+        to(label);
     }
 
     /** Where a label is. */

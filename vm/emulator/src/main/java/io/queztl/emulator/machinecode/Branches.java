@@ -22,6 +22,9 @@ import java.util.ArrayDeque;
  * host's CPU predicts a return far better than a jump. It predicts the code after the CALL, so the
  * CALL is placed directly before the entry that the guest will return to ({@link #hostCall}).
  * Nothing stays on the host's stack: a guest that returns elsewhere only causes a misprediction.
+ *
+ * <p>A kernel returns to so many places that their slots in the jump table miss the host's caches.
+ * So a call of 64-bit code notes its return in a small table, where RET looks first.
  */
 final class Branches {
     /** Length of what {@link #hostCall} writes before an entry, without its padding. */
@@ -80,8 +83,10 @@ final class Branches {
     /**
      * Writes the branch at the end of a part; false if that is left to the interpreter. Of one that
      * {@link #calls} the {@link #hostCall} is still to come.
+     *
+     * @param back the label of the entry that a call returns to, or {@link Assembler#NONE}
      */
-    boolean write(Insn i, Rule r, Part p) {
+    boolean write(Insn i, Rule r, Part p, int back) {
         switch (r.way) {
             case SYSTEM_CALL -> {
                 return privilege.call(p.next());
@@ -110,12 +115,9 @@ final class Branches {
             case JUMP_IF_RCX_ZERO, LOOP -> counted(i, r, p);
             case CALL -> {
                 d.clobber();
-                d.stack(-d.word, true);
-                d.loadRip(d.spare(), p.next());
-                d.onStack(STORE, d.spare());
-                d.moveStack(-d.word);
+                pushReturn(p, back);
                 if (calls(r, p)) {
-                    d.loadRip(RAX, p.target());
+                    a.memory(LEA, d.word, RAX, d.spare(), p.target() - p.next());
                     find(d.exit(Draft.GO_TO | d.number));
                 } else {
                     goTo(p.target());
@@ -142,10 +144,7 @@ final class Branches {
                 find(d.slow());
                 a.frame(STORE, 8, RAX, Frame.TEMPORARY);
                 a.frame(STORE, 8, RCX, Frame.TEMPORARY2);
-                d.stack(-d.word, true);
-                d.loadRip(d.spare(), p.next());
-                d.onStack(STORE, d.spare());
-                d.moveStack(-d.word);
+                pushReturn(p, back);
                 a.frame(LOAD, 8, RAX, Frame.TEMPORARY);
                 a.frame(LOAD, 8, RCX, Frame.TEMPORARY2);
                 yield true;
@@ -154,11 +153,34 @@ final class Branches {
         };
     }
 
+    /** Pushes the return address, and leaves it in {@link Draft#spare}. */
+    private void pushReturn(Part p, int back) {
+        d.stack(-d.word, true);
+        d.loadRip(d.spare(), p.next());
+        d.onStack(STORE, d.spare());
+        d.moveStack(-d.word);
+        if (back != NONE && d.word == 8) {
+            int slot = 8 * (p.next() & Frame.RETURN_SLOTS - 1);
+            a.frame(STORE, 8, RAX, Frame.RETURN_RIPS + slot);
+            a.loadAddress(RCX, back);
+            a.frame(STORE, 8, RCX, Frame.RETURN_CODE + slot);
+        }
+    }
+
     /** What RET does when the address is in rax. */
     void goBack(Insn i) {
-        find(d.slow());
+        if (d.word == 8) {
+            int again = a.label();
+            a.bind(again);
+            a.registers(Assembler.LOAD_ZERO_EXTENDED_8, 4, RCX, RAX);
+            a.memory(CMP, 8, RAX, Assembler.RSP, RCX, 3, Frame.RETURN_RIPS);
+            a.jumpIf(NOT_EQUAL, d.searchReturn(again, d.slow()));
+            a.memory(0xFF, 4, 6, Assembler.RSP, RCX, 3, Frame.RETURN_CODE); // push
+        } else {
+            find(d.slow());
+            a.throughFrame(6, RCX, Frame.JUMPS + 8);
+        }
         d.moveStack(d.word + (int) (i.immediate & 0xFFFF));
-        a.throughFrame(6, RCX, Frame.JUMPS + 8);
         a.int8(0xC3); // ret
     }
 

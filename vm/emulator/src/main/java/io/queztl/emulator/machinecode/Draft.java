@@ -223,6 +223,11 @@ final class Draft {
         return search(word == 8 ? routines.search : routines.search32, again, miss);
     }
 
+    /** Like {@link #search(int, int)}, for the table of returns. */
+    int searchReturn(int again, int miss) {
+        return search(routines.searchReturn, again, miss);
+    }
+
     private int search(int routine, int again, int miss) {
         if (searchCount + 4 > searches.length) {
             searches = Arrays.copyOf(searches, 2 * searchCount);

@@ -28,6 +28,7 @@ import java.lang.foreign.MemorySegment;
  *    0xB1000   code by physical address: 32,768 × 2 × (physical address, address of the code)
  *   0x1B1000   places in the first of the two that are filled
  *   0x1D1040   the further data of each {@link HostTlb}
+ *   0x1F0000   recent return addresses by their low byte: 256 RIPs, then the addresses of their code
  * </pre>
  *
  * <p>Each vCPU has three, for what differs by context. What lies up to 4 KiB from {@code rsp} is
@@ -166,6 +167,11 @@ public final class Frame {
 
     private static final int TLB_BLOCKS = FILLED_COUNT + 64;
 
+    /** The table of returns, which each call of 64-bit code fills; see {@link Branches}. */
+    static final int RETURN_SLOTS = 256,
+            RETURN_RIPS = 0x1F0000,
+            RETURN_CODE = RETURN_RIPS + 8 * RETURN_SLOTS;
+
     /**
      * All from {@link #READ_TLB} on is in one aligned piece of this size, which can be a huge page.
      */
@@ -294,6 +300,7 @@ public final class Frame {
         fetches = new HostTlb(address + FETCH_TLB, address + block(FETCH_TLB), false);
         largePages = new LargePages(address);
         HOST.putLong(address + JUMPS, nothing(0));
+        HOST.putLong(address + RETURN_RIPS, nothing(0));
         forgetCode(0); // the zeros of all other places are no address that belongs there
     }
 
@@ -391,6 +398,18 @@ public final class Frame {
         HOST.putLong(address + CODE + 32L * number + 16, NOWHERE);
     }
 
+    /** After STAC or CLAC, code that was found in one kernel frame makes its calls in the other. */
+    private void forgetReturns() {
+        for (Frame each : all) {
+            if (each.user == user) {
+                long table = each.address + RETURN_RIPS;
+                for (int slot = 0; slot < RETURN_SLOTS; slot++) {
+                    HOST.putLong(table + 8L * slot, nothing(slot));
+                }
+            }
+        }
+    }
+
     /** Forgets where code is if some of it is in pages that are not global. */
     public void forgetLocalJumps() {
         if (user || unusual) {
@@ -400,6 +419,7 @@ public final class Frame {
 
     /** Forgets where code is; a linear address may mean something else from now on. */
     public void forgetJumps() {
+        forgetReturns();
         int count = HOST.getInt(address + FILLED_COUNT);
         for (int k = 0; k < count; k++) {
             int place = HOST.getInt(address + FILLED + 4L * k);
@@ -417,6 +437,7 @@ public final class Frame {
             return;
         }
         int count = HOST.getInt(address + FILLED_COUNT);
+        forgetReturns();
         int kept = 0;
         for (int k = 0; k < count; k++) {
             int place = HOST.getInt(address + FILLED + 4L * k);

@@ -57,6 +57,12 @@ final class RegionWriter {
         /** Where it begins, for the region itself. */
         int label;
 
+        /** Where other regions enter it. */
+        int entry;
+
+        /** A part of the region jumps or falls through to it, with the flags in the CPU. */
+        boolean reached;
+
         /** It is the target of a backward jump. */
         boolean head;
 
@@ -138,6 +144,7 @@ final class RegionWriter {
             s.first = count;
             count += s.insns.length;
             s.label = a.label();
+            s.entry = a.label();
             Section back = s.part.target() <= s.part.distance() ? at(s.part.target()) : null;
             if (back != null) {
                 back.head = true;
@@ -147,6 +154,12 @@ final class RegionWriter {
                 next.call = a.label();
             }
             int target = s.part.target();
+            if (!calls(s) && at(target) instanceof Section jumpedTo) {
+                jumpedTo.reached = true;
+            }
+            if (next != null && goesOn(s)) {
+                next.reached = true;
+            }
             if (target != Part.UNKNOWN) {
                 lowest = Math.min(lowest, target);
                 highest = Math.max(highest, target);
@@ -294,6 +307,14 @@ final class RegionWriter {
         return Branches.calls(rules.of(s.insns[s.insns.length - 1]), s.part);
     }
 
+    /** The label of the entry that a part's call returns to, or {@link Assembler#NONE}. */
+    private int returnEntry(Section s) {
+        if (s.elsewhere != 0) {
+            return a.labelAt(s.elsewhere + Branches.HOST_CALL);
+        }
+        return at(s.part.next()) instanceof Section next ? next.entry : Assembler.NONE;
+    }
+
     /** Ends a call that returns to another region, or to code that is not translated. */
     private void callElsewhere(int position) {
         if (position != 0) {
@@ -317,8 +338,8 @@ final class RegionWriter {
     private void part(Section s, HostRegion region) {
         s.written = true;
         a.bind(s.label);
-        d.flagsInCpu = s.seen[0];
-        d.flagsInFrame = false;
+        d.flagsInCpu = s.seen[0] && s.reached;
+        d.flagsInFrame = s.seen[0] && !s.reached;
         d.vectors = 0;
         d.distance = s.part.distance();
         d.instruction(s.first, s.seen[0], s.seen[0]);
@@ -362,7 +383,7 @@ final class RegionWriter {
             d.notesAddress = !region.x87Derived[number];
         }
         boolean done =
-                last && branches.write(i, r, s.part)
+                last && branches.write(i, r, s.part, returnEntry(s))
                         || !needsShadow(s, r) && operations.write(i, r);
         if (!done) {
             d.clobber();
@@ -548,6 +569,7 @@ final class RegionWriter {
             region.returnedTo[s.number] = true;
         }
         a.align();
+        a.bind(s.entry);
         region.entries[s.number] = a.length();
         region.entryDistance[s.number] = s.part.distance();
         a.frame(0x83, 4, 7, Frame.ATTENTION);
@@ -560,7 +582,7 @@ final class RegionWriter {
         a.frame(Assembler.STORE, 8, Assembler.RAX, Frame.BASE);
         d.flagsInCpu = false;
         d.flagsInFrame = true;
-        if (s.seen[0]) {
+        if (s.seen[0] && s.reached) {
             d.loadFlags();
         }
     }

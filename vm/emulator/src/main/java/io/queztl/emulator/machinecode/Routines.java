@@ -21,7 +21,7 @@ final class Routines {
     /** Position of the routine that leaves machine code. */
     final int leave;
 
-    /** Position of a way out to the RIP in rax, with the flags in the frame. */
+    /** Position of the way from a closed entry to the RIP in rax, with the flags in the frame. */
     final int goTo;
 
     /** Position of the routine that finds the code of the RIP in rax; the zero flag tells if. */
@@ -29,6 +29,9 @@ final class Routines {
 
     /** Position of the {@link #search} routine for 32-bit code. */
     final int search32;
+
+    /** Position of a {@link #search} that also fills the table of returns. */
+    final int searchReturn;
 
     /** Position of the routine that reads the TSC. */
     final int time;
@@ -85,12 +88,16 @@ final class Routines {
         a.int8(0xC3);
         a.align();
         goTo = a.length();
+        writeForwarding(a);
         a.toRoutine(0xE8, leave);
         a.int32(-1);
         a.int32(Draft.GO_TO);
         a.align();
         search = a.length();
         writeSearch(a, false);
+        a.align();
+        searchReturn = a.length();
+        writeReturnSearch(a, a.labelAt(search));
         a.align();
         search32 = a.length();
         writeSearch(a, true);
@@ -103,6 +110,37 @@ final class Routines {
         a.align();
         refillWrite = a.length();
         Refill.writeForData(a, Frame.WRITE_TLB);
+    }
+
+    /**
+     * Goes to newer code if the table has any: a call still names the entry that it was written
+     * with.
+     */
+    private static void writeForwarding(Assembler a) {
+        int none = a.label();
+        place(a, RAX, Frame.HASH);
+        a.memory(Assembler.CMP, 8, RAX, RSP, RCX, 0, Frame.JUMPS);
+        a.jumpIf(Assembler.NOT_EQUAL, none);
+        a.memory(LOAD, 8, RCX, RSP, RCX, 0, Frame.JUMPS + 8);
+        a.memory(0x80, 4, 7, RCX, 0); // cmp byte [rcx], JMP: that entry is redirected too
+        a.int8(0xE9);
+        a.jumpIf(EQUAL, none);
+        a.registers(0xFF, 4, 4, RCX); // jmp rcx
+        a.bind(none);
+    }
+
+    private static void writeReturnSearch(Assembler a, int search) {
+        int frame = 8; // the return address is on the stack
+        place(a, RAX, Frame.HASH);
+        a.memory(Assembler.CMP, 8, RAX, RSP, RCX, 0, frame + Frame.JUMPS);
+        a.jumpIf(Assembler.NOT_EQUAL, search); // If that succeeds, the caller comes here again.
+        a.frame(STORE, 8, RDX, frame + Frame.TEMPORARY);
+        a.memory(LOAD, 8, RDX, RSP, RCX, 0, frame + Frame.JUMPS + 8);
+        a.registers(Assembler.LOAD_ZERO_EXTENDED_8, 4, RCX, RAX);
+        a.memory(STORE, 8, RAX, RSP, RCX, 3, frame + Frame.RETURN_RIPS);
+        a.memory(STORE, 8, RDX, RSP, RCX, 3, frame + Frame.RETURN_CODE);
+        a.frame(LOAD, 8, RDX, frame + Frame.TEMPORARY);
+        a.int8(0xC3);
     }
 
     /** Puts the TSC into the guest's edx and eax, by the clock that the JVM has as well. */
