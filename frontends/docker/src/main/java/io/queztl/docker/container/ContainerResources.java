@@ -92,10 +92,7 @@ record ContainerResources(JsonObject host) {
                 !limitsMemory()
                         ? defaults.memoryBytes()
                         : hasGpu() ? memory : Math.max(memory, DefaultSize.hostMemory());
-        long disk =
-                Math.min(
-                        diskBytes(defaults) + (imageBytes + Ext4Growth.STEP - 1 & -Ext4Growth.STEP),
-                        Ext4Growth.MAX_BYTES);
+        long disk = diskBytes(defaults, imageBytes);
         boolean allCpus = percent() == 0;
         return fixed.toBuilder()
                 .memoryBytes(memory)
@@ -107,7 +104,10 @@ record ContainerResources(JsonObject host) {
                 .build();
     }
 
-    private long diskBytes(DefaultSize defaults) throws DockerException {
+    /** The size of the root disk, with the image's files. */
+long diskBytes(DefaultSize defaults, long imageBytes) throws DockerException { return Math.min(diskBytes(defaults) + (imageBytes + Ext4Growth.STEP - 1 & -Ext4Growth.STEP), Ext4Growth.MAX_BYTES); }
+
+private long diskBytes(DefaultSize defaults) throws DockerException {
         long bytes = defaults.diskBytes();
         for (Map.Entry<String, String> option : host.strings("StorageOpt").entrySet()) {
             Matcher m = SIZE.matcher(option.getValue().toLowerCase(Locale.ROOT));

@@ -202,7 +202,7 @@ public final class Containers implements ImageUse {
      */
     Container create(String name, JsonObject body, Consumer<String> warnings)
             throws DockerException, IOException {
-        StoredImages.Stored image = images.get(body.text("Image"));
+        StoredImages.Stored image = images.get(body.text("Image")); long bytes = new ContainerResources(body.object("HostConfig")).diskBytes(DefaultSize.of(node.home()), image.image().bytes());
         return create(
                 name,
                 image,
@@ -211,7 +211,7 @@ public final class Containers implements ImageUse {
                 warnings,
                 folder -> {
                     // The image may be deleted before the first start.
-                    RootDisk.ofVm(image.image().disk(), ImageFormat.RAW, folder);
+                    Path disk = images.store().diskFor(image.image(), bytes); RootDisk.ofVm(disk, RootDisk.formatOf(disk), folder);
                     ImageStore.copyMetadata(image.image(), folder);
                 });
     }

@@ -98,8 +98,7 @@ public final class RootDisks {
     private @Nullable Source source(VmSpec spec, Consumer<String> steps) throws IOException {
         CacheFolder cache = CacheFolder.of(cluster.home());
         if (spec.guest() instanceof Guest.Image guest && guest.persist() == null) {
-            ImageStore.Image image = new ImageStore(cache, cluster.home(), steps).obtain(guest);
-            return new Source(guest.image(), image.disk(), ImageMetadata.of(image));
+            ImageStore store = new ImageStore(cache, cluster.home(), steps); ImageStore.Image image = store.obtain(guest); return new Source(guest.image(), store.rawDisk(image), ImageMetadata.of(image));
         }
         if (spec.guest() instanceof Guest.Debian guest && guest.persist() == null) {
             DebianImage debian =

@@ -1,5 +1,6 @@
 package io.queztl.guests.oci;
 
+import io.queztl.images.disk.DiskImage;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.images.disk.ImageFormat;
@@ -113,7 +114,12 @@ public final class BuildDisks implements Closeable {
     /** Returns an image's disk, which stays valid even if the image is deleted. */
     public Disk of(ImageStore.Image image) throws IOException {
         String name = newName(".raw");
-        link(image.disk(), folder.resolve(name));
+        if (DerivedDisk.is(image.disk())) {
+String overlay = newName(".qcow2");
+try (DiskImage source = DerivedDisk.open(image.diskConfig())) { DerivedDisk.write(source, folder.resolve(overlay), folder.resolve(name)); }
+return new Disk(List.of(overlay, name));
+}
+link(image.disk(), folder.resolve(name));
         return new Disk(List.of(name));
     }
 

@@ -1,5 +1,10 @@
 package io.queztl.guests.oci;
 
+import io.queztl.images.disk.ImageFormat;
+import io.queztl.images.disk.Images;
+import java.nio.file.Path;
+import io.queztl.images.disk.ImageOptions;
+import java.util.Arrays;
 import io.queztl.images.disk.DiskImage;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
@@ -9,6 +14,7 @@ import java.util.function.IntConsumer;
 public final class DiskCopy {
     private static final int CHUNK = 1 << 20;
     private static final int PIECE = 4096;
+private static final byte[] ZEROES = new byte[PIECE];
 
     private DiskCopy() {}
 
@@ -43,10 +49,7 @@ public final class DiskCopy {
         int start = -1;
         for (int i = 0; i < n; i += PIECE) {
             int end = Math.min(i + PIECE, n);
-            boolean zero = true;
-            for (int k = i; k < end && zero; k++) {
-                zero = buffer[k] == 0;
-            }
+            boolean zero = Arrays.equals(buffer, i, end, ZEROES, 0, end - i);
             if (zero && start >= 0) {
                 target.write(at + start, MemorySegment.ofArray(buffer).asSlice(start, i - start));
                 start = -1;
@@ -58,4 +61,10 @@ public final class DiskCopy {
             target.write(at + start, MemorySegment.ofArray(buffer).asSlice(start, n - start));
         }
     }
+
+/** Copies a disk to a new raw file. */
+static void toRaw(DiskImage source, Path raw) throws IOException {
+Images.createRaw(raw, source.size());
+try (DiskImage to = Images.open(raw, ImageFormat.RAW, ImageOptions.WRITABLE)) { copy(source, to, percent -> {}); to.flush(); }
+}
 }

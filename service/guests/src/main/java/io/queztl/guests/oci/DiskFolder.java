@@ -1,5 +1,6 @@
 package io.queztl.guests.oci;
 
+import io.queztl.images.ext4.Ext4Survey;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
@@ -110,7 +111,13 @@ public final class DiskFolder implements Closeable {
         boolean _ = files.visit("/", visitor);
     }
 
-    /** Ends a traversal after the first file. */
+    /** Like {@link #visit}, without the contents of the folders that have these inode numbers. */
+void visitExcept(Set<Long> skipped, Ext4Reader.Visitor visitor) throws IOException { files.visitExcept(skipped::contains, visitor); }
+
+/** Measures the files, and compares their inodes with those of an earlier state, if one is given. */
+Ext4Survey survey(@Nullable DiskFolder earlier) throws IOException { return new Ext4Survey(files, earlier == null ? null : earlier.files); }
+
+/** Ends a traversal after the first file. */
     private static final class StopTraversal extends IOException {
         private static final long serialVersionUID = 1L;
     }

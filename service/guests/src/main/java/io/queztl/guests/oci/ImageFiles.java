@@ -1,5 +1,6 @@
 package io.queztl.guests.oci;
 
+import org.jspecify.annotations.Nullable;
 import io.queztl.api.spec.ImageConfig;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.linux.DurableFiles;
@@ -22,7 +23,10 @@ final class ImageFiles {
     /** The key in {@link #FACTS} for the length of {@link #DISK}; older images lack it. */
     static final String DISK_BYTES = "diskBytes";
 
-    private ImageFiles() {}
+    /** The key for the length of the base of a {@link DerivedDisk}; other images lack it. */
+static final String BASE_BYTES = "baseBytes";
+
+private ImageFiles() {}
 
     /**
      * Reads an image.
@@ -42,11 +46,11 @@ final class ImageFiles {
             long bytes = Long.parseLong(facts.getProperty("bytes", ""));
             file = CONFIG;
             ImageConfig config = ImageConfig.parse(Files.readAllBytes(home.resolve(CONFIG)));
-            file = DISK;
-            Path disk = home.resolve(DISK);
-            if (withDisk) {
-                checkDisk(disk, facts);
-            }
+            boolean derived = facts.containsKey(BASE_BYTES);
+if (derived && withDisk) { file = DerivedDisk.BASE; checkDisk(home.resolve(file), facts.getProperty(BASE_BYTES)); }
+file = derived ? DerivedDisk.OVERLAY : DISK;
+Path disk = home.resolve(file);
+if (withDisk) { checkDisk(disk, facts.getProperty(DISK_BYTES)); }
             return new ImageStore.Image(reference, digest, disk, config, account, bytes);
         } catch (NoSuchFileException e) {
             throw new IOException(file + " is missing", e);
@@ -71,9 +75,7 @@ final class ImageFiles {
                 facts.getProperty("home", "/"));
     }
 
-    private static void checkDisk(Path disk, Properties facts) throws IOException {
-        long length = Files.size(disk);
-        String expected = facts.getProperty(DISK_BYTES);
+    private static void checkDisk(Path disk, @Nullable String expected) throws IOException { long length = Files.size(disk);
         if (length == 0
                 || !Files.isRegularFile(disk)
                 || expected != null && !expected.equals(Long.toString(length))) {
@@ -110,7 +112,7 @@ final class ImageFiles {
                 Path target = to.resolve(file.getFileName());
                 if (file.toString().endsWith(ImageBlobs.LAYER_SUFFIX)) {
                     ImageBlobs.share(file, target);
-                } else if (!file.endsWith(DISK)) {
+                } else if (DerivedDisk.is(file)) { BuildDisks.link(file, target); } else if (!file.endsWith(DISK) && !file.endsWith(DerivedDisk.BASE)) {
                     Files.copy(file, target);
                 } else if (Files.size(file) > 0) {
                     RootDisk.link(file, target);

@@ -25,7 +25,7 @@ final class ImageFolder {
     private static final String UNREADABLE = "docker.io/library/damaged@sha256:";
 
     private static final String SUFFIX = ".properties";
-    private static final String NEW = ".new-";
+    static final String NEW = ".new-";
 
     private final Path root;
 

@@ -47,7 +47,10 @@ public final class ImageStore {
 
     private static final String INDEX = "index";
 
-    /** A minimal configuration. */
+    /** An image with no more content gets a disk of its own in a moment. */
+private static final long SMALL_BYTES = 32 << 20;
+
+/** A minimal configuration. */
     private static final String PLAIN = "{\"os\":\"linux\",\"architecture\":\"amd64\"}";
 
     /**
@@ -55,7 +58,7 @@ public final class ImageStore {
      *
      * @param reference its name
      * @param digest of its manifest
-     * @param disk its root file system, a raw image
+     * @param disk its root file system: a raw image, or an overlay
      * @param config its configuration
      * @param account the account that its command runs as
      * @param bytes the total size of its files
@@ -69,7 +72,7 @@ public final class ImageStore {
             long bytes) {
         /** Returns the configuration for reading its disk. */
         public DiskConfig diskConfig() {
-            return new DiskConfig(disk.toString(), ImageFormat.RAW, true, "", false, false, false);
+            boolean overlay = DerivedDisk.is(disk); return new DiskConfig(disk.toString(), RootDisk.formatOf(disk), true, "", false, overlay, false);
         }
     }
 
@@ -444,48 +447,47 @@ public final class ImageStore {
         long bytes;
         try (DiskFolder files = DiskFolder.open(disk)) {
             account = Account.ofImage(ImageConfig.parse(document).user(), files::read);
-            bytes = files.size("/");
-        }
-        if (disk.format() != ImageFormat.RAW && isEnlarged(disk, bytes)) {
-            // A file system cannot shrink, and each container chooses its own size.
-            ImageMaker.unpack(
-                    blobs,
-                    blobs.layers().stream().map(layer -> layer.blob().file()).toList(),
-                    work,
-                    progress);
-            return;
-        }
-        Path raw = work.resolve("disk.raw");
-        if (disk.format() == ImageFormat.RAW) {
-            RootDisk.link(Path.of(disk.location()), raw);
-        } else {
-            copy(disk, raw);
-        }
-        Files.write(work.resolve(CONFIG), document);
+            bytes = files.survey(null).bytes(); }
+try (DiskImage source = DerivedDisk.open(disk)) {
+Path raw = work.resolve(ImageFiles.DISK);
+boolean enlarged = source.size() > ImageMaker.diskBytes(bytes);
+if (disk.format() == ImageFormat.RAW) { RootDisk.link(Path.of(disk.location()), raw); }
+else if (bytes > SMALL_BYTES) { DerivedDisk.write(source, work.resolve(DerivedDisk.OVERLAY), work.resolve(DerivedDisk.BASE)); }
+else if (enlarged) { unpack(blobs, work); return; }
+else { DiskCopy.toRaw(source, raw); }
+}
+Files.write(work.resolve(CONFIG), document);
         ImageMaker.storeFacts(account, bytes, work.resolve(FACTS));
         blobs.writeTo(work);
     }
 
-    private static boolean isEnlarged(DiskConfig disk, long content) throws IOException {
-        try (DiskImage opened =
-                Images.open(
-                        disk.location(), disk.format(), new ImageOptions(true, disk.overlay()))) {
-            return opened.size() > ImageMaker.diskBytes(content);
-        }
-    }
+    private void unpack(ImageBlobs blobs, Path work) throws IOException {
+ImageMaker.unpack(blobs, blobs.layers().stream().map(layer -> layer.blob().file()).toList(), work, progress);
+}
 
-    private static void copy(DiskConfig disk, Path raw) throws IOException {
-        ImageOptions options = new ImageOptions(true, disk.overlay());
-        try (DiskImage from = Images.open(disk.location(), disk.format(), options)) {
-            Images.createRaw(raw, from.size());
-            try (DiskImage to = Images.open(raw, ImageFormat.RAW, ImageOptions.WRITABLE)) {
-                DiskCopy.copy(from, to, percent -> {});
-                to.flush();
-            }
-        }
-    }
+/** Returns a disk of an image that a VM can have with this size. */
+public Path diskFor(Image image, long bytes) {
+return guarded(image.reference(), () -> !DerivedDisk.is(image.disk()) || DerivedDisk.fits(image, bytes) ? image.disk() : rawDisk(image));
+}
 
-    private <T> T changed(ImageReference reference, Work<T> change) {
+/** Returns an image's files on a raw disk of the usual size, which the first call may have to unpack. */
+public Path rawDisk(Image image) {
+Path raw = image.disk().resolveSibling(ImageFiles.DISK);
+return !DerivedDisk.is(image.disk()) || Files.exists(raw) ? raw : guarded(image.reference(), () -> catalog.locked(() -> addRawDisk(image, raw)));
+}
+
+private Path addRawDisk(Image image, Path raw) throws IOException {
+if (Files.exists(raw)) { return raw; }
+// The store's next change deletes what a killed process leaves.
+Path work = Files.createTempDirectory(raw.resolveSibling("..").normalize(), ImageFolder.NEW);
+try (DiskImage source = DerivedDisk.open(image.diskConfig())) {
+if (blobs(image) instanceof ImageBlobs blobs) { unpack(blobs, work); } else { DiskCopy.toRaw(source, work.resolve(ImageFiles.DISK)); }
+DurableFiles.publish(work.resolve(ImageFiles.DISK), raw);
+return raw;
+} finally { CacheFolder.delete(work); }
+}
+
+private <T> T changed(ImageReference reference, Work<T> change) {
         return guarded(reference.toString(), () -> catalog.locked(change::run));
     }
 

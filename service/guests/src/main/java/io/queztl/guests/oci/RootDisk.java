@@ -36,12 +36,15 @@ public final class RootDisk {
     private static final String NEW = ".new-";
 
     private static final String OF_VM = "root.qcow2";
-    private static final String BASE = "base";
+    private static final String BASE = DerivedDisk.BASE;
 
     /** Where a qcow2 header has {@code backing_file_size}. */
     private static final int BACKING_NAME_LENGTH = 16;
 
     private RootDisk() {}
+
+/** Returns the format of the disk of an image or a distribution. */
+public static ImageFormat formatOf(Path image) { return DerivedDisk.is(image) ? ImageFormat.QCOW2 : ImageFormat.RAW; }
 
     /**
      * Creates a temporary overlay on an image.
@@ -74,13 +77,15 @@ public final class RootDisk {
         try {
             if (!Files.exists(file)) {
                 Files.deleteIfExists(base);
-                link(image, base);
+                link(DerivedDisk.base(image), base);
+Files.deleteIfExists(folder.resolve(DerivedDisk.OVERLAY));
+if (DerivedDisk.is(image)) { BuildDisks.link(image, folder.resolve(DerivedDisk.OVERLAY)); }
                 Path part = folder.resolve(".root");
                 Files.deleteIfExists(part);
-                if (written == null) {
+                if (written == null && !DerivedDisk.is(image)) {
                     Images.createOverlay(part, base, format);
                 } else {
-                    Files.copy(written, part);
+                    Files.copy(written == null ? image : written, part);
                 }
                 // A relative backing name works in any folder: see 'share'.
                 Images.rebase(part, BASE);
@@ -123,15 +128,15 @@ public final class RootDisk {
 
     /** Whether two disks of {@link #ofVm} have the same image, or the second does not exist yet. */
     public static boolean sameImage(Path folder, Path other) throws IOException {
-        Path base = other.resolve(BASE);
-        return Files.exists(base) ? Files.isSameFile(folder.resolve(BASE), base) : !hasDisk(other);
+        return Files.exists(image(other)) ? Files.isSameFile(image(folder), image(other)) : !hasDisk(other);
     }
 
     /** Whether a disk of {@link #ofVm} is based on this image, even if the image was renamed. */
     public static boolean isOf(Path image, Path folder) throws IOException {
-        Path base = folder.resolve(BASE);
-        return Files.exists(base) && Files.exists(image) && Files.isSameFile(base, image);
-    }
+        Path own = image(folder); return Files.exists(own) && Files.exists(image) && Files.isSameFile(own, image); }
+
+/** A VM's link to the disk of its image. */
+private static Path image(Path folder) { Path overlay = folder.resolve(DerivedDisk.OVERLAY); return Files.exists(overlay) ? overlay : folder.resolve(BASE); }
 
     /**
      * Replaces a VM's unwritten disk by a hard link to the disk of another VM, which may have it
@@ -141,7 +146,7 @@ public final class RootDisk {
      */
     public static void share(Path from, Path to) throws IOException {
         if (!Files.exists(to.resolve(BASE))) {
-            Files.createLink(to.resolve(BASE), from.resolve(BASE));
+            Files.createLink(to.resolve(BASE), from.resolve(BASE)); if (DerivedDisk.is(image(from))) { Files.createLink(to.resolve(DerivedDisk.OVERLAY), image(from)); }
         }
         Path part = to.resolve(".root");
         Files.deleteIfExists(part);
@@ -198,11 +203,11 @@ public final class RootDisk {
                 file(folder).toString(), ImageFormat.QCOW2, true, "", false, true, false);
     }
 
-    /** Returns the base image of the disk that {@link #ofVm} created. */
-    public static DiskConfig first(Path folder) {
-        return new DiskConfig(
-                folder.resolve(BASE).toString(), ImageFormat.RAW, true, "", false, false, false);
-    }
+    /** Returns the image that the disk of {@link #ofVm} began as. */
+public static DiskConfig first(Path folder) { Path image = image(folder); return new DiskConfig(image.toString(), formatOf(image), true, "", false, DerivedDisk.is(image), false); }
+
+/** Returns the raw backing file of the disk that {@link #ofVm} created. */
+public static Path backing(Path folder) { return folder.resolve(BASE); }
 
     /** Hard-links an image, so that it survives the image's deletion or replacement. */
     static void link(Path image, Path name) throws IOException {
@@ -212,12 +217,7 @@ public final class RootDisk {
             throw e;
         } catch (UnsupportedOperationException | FileSystemException e) {
             // On another file system, make a sparse copy.
-            Images.createRaw(name, Files.size(image));
-            try (DiskImage from = Images.open(image, ImageFormat.RAW, ImageOptions.READ_ONLY);
-                    DiskImage to = Images.open(name, ImageFormat.RAW, ImageOptions.WRITABLE)) {
-                DiskCopy.copy(from, to, percent -> {});
-                to.flush();
-            }
+            try (DiskImage from = Images.open(image, ImageFormat.RAW, ImageOptions.READ_ONLY)) { DiskCopy.toRaw(from, name); }
         }
     }
 

@@ -117,7 +117,7 @@ public final class ImageGuest {
                     .println(
                             "queztl: warning: --privileged: the guest's kernel lacks the drivers for container engines; let apt fetch Debian's kernel, or build one with the fragment 'containers'.");
         }
-        DiskConfig disk = disk(pulled.disk());
+        DiskConfig disk = disk(pulled);
         if (image.init()) {
             requireInit(disk);
         }
@@ -217,15 +217,14 @@ public final class ImageGuest {
         return ImageStore.readMetadata(reference, folder);
     }
 
-    private DiskConfig disk(Path file) throws IOException {
+    private DiskConfig disk(ImageStore.Image pulled) throws IOException {
         if (devices.root() instanceof DiskConfig root) {
             return root;
         }
         String persist = image.persist();
         DiskConfig disk =
                 persist == null
-                        ? files.rootDisk(file)
-                        : RootDisk.persistent(file, ImageFormat.RAW, persist, home);
+                        ? files.rootDisk(pulled.disk()) : RootDisk.persistent(store(home, progress).rawDisk(pulled), ImageFormat.RAW, persist, home);
         if (spec.maximum().elastic() instanceof VmSpec.Elastic elastic) {
             RootDisk.grow(disk, elastic.diskBytes());
         }

@@ -42,8 +42,8 @@ final class TempFiles implements AutoCloseable {
      */
     DiskConfig rootDisk(Path image) throws IOException {
         return vmFolder == null
-                ? RootDisk.forOneRun(image, ImageFormat.RAW, folder())
-                : RootDisk.ofVm(image, ImageFormat.RAW, vmFolder);
+                ? RootDisk.forOneRun(image, RootDisk.formatOf(image), folder())
+                : RootDisk.ofVm(image, RootDisk.formatOf(image), vmFolder);
     }
 
     /**
@@ -55,7 +55,7 @@ final class TempFiles implements AutoCloseable {
         Path written = saved.diskFile(0);
         return vmFolder == null
                 ? RootDisk.forOneRun(written, ImageFormat.QCOW2, folder())
-                : RootDisk.ofVm(image, ImageFormat.RAW, written, vmFolder);
+                : RootDisk.ofVm(image, RootDisk.formatOf(image), written, vmFolder);
     }
 
     /** Returns the temporary folder, which the first call creates. */

@@ -80,7 +80,7 @@ final class SourceDisks {
     private Disk ownRoot(MigrationDisk disk) {
         return new Disk(
                 disk.config().overlaid(RootDisk.existing(folder).location()),
-                Path.of(RootDisk.first(folder).location()),
+                RootDisk.backing(folder),
                 ImageFormat.RAW,
                 false);
     }

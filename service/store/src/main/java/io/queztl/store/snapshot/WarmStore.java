@@ -1,5 +1,6 @@
 package io.queztl.store.snapshot;
 
+import java.util.function.Predicate;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.linux.DurableFiles;
@@ -106,7 +107,19 @@ public final class WarmStore {
         CacheFolder.delete(root().resolve(name(text)));
     }
 
-    /** Deletes all entries. */
+    /** Deletes the entries whose key is stale. */
+public void discardIf(Predicate<String> stale) throws IOException {
+try (DirectoryStream<Path> folders = Files.newDirectoryStream(root(), "[0-9a-f]*")) {
+for (Path folder : folders) {
+try { if (stale.test(Files.readString(folder.resolve(TEXT)))) { CacheFolder.delete(folder); } }
+catch (IOException e) {
+// It is being deleted, or is damaged and so never used again.
+}
+}
+}
+}
+
+/** Deletes all entries. */
     public void clear() throws IOException {
         shrink(-1);
     }

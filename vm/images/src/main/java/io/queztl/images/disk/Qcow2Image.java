@@ -201,7 +201,7 @@ final class Qcow2Image implements DiskImage {
             checkOpen();
             ImageFile.checkRange(file.path().toString(), offset, length, size);
             while (at < end && kept(tables.entry(at), at) == Kept.BACKING) {
-                at = Math.min(Math.min(end, below.size()), at + toClusterEnd(at));
+                at = Math.min(Math.min(end, below.size()), endOfEntry(at));
             }
         } finally {
             lock.unlock();
@@ -359,7 +359,10 @@ final class Qcow2Image implements DiskImage {
         return (int) (at & clusterSize - 1);
     }
 
-    private long toClusterEnd(long at) {
+    /** The end of a byte's cluster, or of all that a missing L2 table would describe. */
+private long endOfEntry(long at) { return tables.hasTable(at) ? at + toClusterEnd(at) : (at / tables.span() + 1) * tables.span(); }
+
+private long toClusterEnd(long at) {
         return clusterSize - within(at);
     }
 
@@ -569,11 +572,11 @@ final class Qcow2Image implements DiskImage {
                     break;
                 }
                 long entry = tables.entry(at);
-                long next = Math.min(end, (at & -clusterSize) + clusterSize);
+                long next = Math.min(end, endOfEntry(at));
                 if (kept(entry, at) == Kept.BACKING) {
                     DiskImage below = Objects.requireNonNull(backing);
                     long most = Math.min(next, below.size()) - at;
-                    if (below.zeroRun(at, most) < most) {
+                    long zeroes = below.zeroRun(at, most); if (zeroes < most) { at = Math.max(at, at + zeroes & -clusterSize);
                         break;
                     }
                 } else if (!readsZero(entry, at)) {

@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -174,22 +175,24 @@ public final class Ext4Reader implements DiskFiles {
         if (found == null) {
             return false;
         }
-        visit(found, "", visitor, new HashSet<>());
-        return true;
-    }
+        visit(found, "", visitor, _ -> false, new HashSet<>()); return true; }
 
-    private void visit(Ext4Inode inode, String path, Visitor visitor, Set<Long> directories)
+/** Passes on all files, except for what is in the directories whose inode numbers are skipped. */
+public void visitExcept(LongPredicate skipped, Visitor visitor) throws IOException {
+visit(inode(Ext4Layout.ROOT_INODE), "", visitor, skipped, new HashSet<>()); }
+
+    private void visit(Ext4Inode inode, String path, Visitor visitor, LongPredicate skipped, Set<Long> directories)
             throws IOException {
         if (inode.directory() && !directories.add(inode.number()) || path.length() > MAX_PATH) {
             throw damaged(inode); // one within itself has no end
         }
         pass(inode, path, visitor);
-        if (!inode.directory()) {
+        if (!inode.directory() || skipped.test(inode.number())) {
             return;
         }
         for (Map.Entry<String, Long> each : names(inode).entrySet()) {
             String below = path.isEmpty() ? each.getKey() : path + "/" + each.getKey();
-            visit(inode(each.getValue()), below, visitor, directories);
+            visit(inode(each.getValue()), below, visitor, skipped, directories);
         }
     }
 
@@ -325,7 +328,7 @@ public final class Ext4Reader implements DiskFiles {
     }
 
     /** Takes a name and its inode's number; false ends it. */
-    private interface Entries {
+    interface Entries {
         boolean entry(String name, long inode);
     }
 
@@ -333,7 +336,7 @@ public final class Ext4Reader implements DiskFiles {
      * All entries. An index that a large directory has looks like entries that are not used, so it
      * need not be known.
      */
-    private void entries(Ext4Inode directory, Entries taker) throws IOException {
+    void entries(Ext4Inode directory, Entries taker) throws IOException {
         readable(directory);
         if (directory.has(Ext4Layout.FLAG_CASE_FOLD)) {
             throw new DiskFormatException(
@@ -388,7 +391,12 @@ public final class Ext4Reader implements DiskFiles {
 
     // ---- inodes
 
-    private Ext4Inode inode(long number) throws IOException {
+long inodeCount() { return superblock.inodes(); }
+
+
+    private Ext4Inode inode(long number) throws IOException { return Ext4Inode.of(number, inodeBytes(number)); }
+
+ByteBuffer inodeBytes(long number) throws IOException {
         long group = (number - 1) / superblock.inodesPerGroup();
         if (number < 1 || number > superblock.inodes() || group >= superblock.groups()) {
             throw new DiskFormatException(
@@ -404,7 +412,7 @@ public final class Ext4Reader implements DiskFiles {
         long within = (number - 1) % superblock.inodesPerGroup() * superblock.inodeSize();
         blocks.check(table, within / superblock.blockSize() + 1);
         long at = table * superblock.blockSize() + within;
-        return Ext4Inode.of(number, blocks.bytes(at, superblock.inodeSize()));
+        return blocks.bytes(at, superblock.inodeSize());
     }
 
     private Map<String, byte[]> attributes(Ext4Inode inode) throws IOException {
@@ -413,7 +421,7 @@ public final class Ext4Reader implements DiskFiles {
                 inode.number(), inode.more(), block == 0 ? null : blocks.table(block));
     }
 
-    private DiskFormatException damaged(Ext4Inode inode) {
+    DiskFormatException damaged(Ext4Inode inode) {
         return new DiskFormatException(
                 "its file system is damaged: inode %d is invalid", inode.number());
     }
