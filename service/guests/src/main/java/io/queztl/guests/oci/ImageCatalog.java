@@ -196,13 +196,7 @@ final class ImageCatalog {
     private void sweepCache() throws IOException {
         pulled.sweep();
         // Cached boot snapshots may hold hard links to a deleted disk.
-        WarmStore warm = new WarmStore(cache); warm.discardIf(this::isOfDeletedImage); warm.shrink(); }
-
-/** The key of an image's cached guest begins with a line that has its digest. */
-private boolean isOfDeletedImage(String key) {
-String digest = key.lines().findFirst().orElse("");
-return Digest.isOne(digest) && Files.notExists(pulled.home(digest)) && Files.notExists(own.home(digest));
-}
+        new WarmStore(cache).shrink(); }
 
     /** Gives one folder what the other has of an image. */
     private static void copy(ImageFolder from, ImageFolder to, String digest) throws IOException {

@@ -99,7 +99,7 @@ public final class BootFiles implements AutoCloseable {
             }
             case Guest.Kernel given ->
                     linux(given.kernel(), given.initrd(), given.exec(), given.linux());
-            case Guest.Image image -> image(image, false);
+            case Guest.Image image -> image(image, false, true);
             case Guest.Debian debian -> debian(debian);
             case Guest.Distro guest -> distro(guest);
             case Guest.Disk disk -> disk(disk);
@@ -160,10 +160,12 @@ public final class BootFiles implements AutoCloseable {
         return config;
     }
 
-    /** Prepares an image's guest that boots up to its {@link DeferredEntrypoint}. */
-    public VmConfig configUpToEntrypoint() throws IOException {
+    /** Prepares an image's guest that boots up to its {@link DeferredEntrypoint}.
+ *
+ * @param mounts whether it mounts its shares before that
+ */ public VmConfig configUpToEntrypoint(boolean mounts) throws IOException {
         configWithoutFiles();
-        return image((Guest.Image) spec.guest(), true);
+        return image((Guest.Image) spec.guest(), true, mounts);
     }
 
     /** Prepares the disk of an image's guest that was saved at its entrypoint. */
@@ -286,10 +288,10 @@ public final class BootFiles implements AutoCloseable {
                 .withUnpackInitrd(linux.unpackInitrd());
     }
 
-    private VmConfig image(Guest.Image image, boolean deferred) throws IOException {
+    private VmConfig image(Guest.Image image, boolean deferred, boolean mounts) throws IOException {
         devices = devices.withDrivers(home, image.linux(), progress);
         ImageGuest guest = imageGuest();
-        VmConfig config = guest.prepare(stockKernel(image.linux()), deferred);
+        VmConfig config = guest.prepare(stockKernel(image.linux()), deferred, mounts);
         settings = guest.settings();
         return complete(config, null);
     }

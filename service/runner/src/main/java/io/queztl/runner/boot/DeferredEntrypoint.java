@@ -49,7 +49,20 @@ public final class DeferredEntrypoint {
             """
                     .formatted(TOOLS);
 
-    /** Moves a program that was started with pipes to the guest's console, which is a terminal. */
+    /** Mounts shares, and fails as the boot does. The shell has the variables of the command. */
+private static final String SHARES =
+            """
+            BUSYBOX=/dev/.queztl/busybox SHARES=%s missing=
+            . /dev/.queztl/shares </dev/null >/dev/ttyS0 2>&1
+            [ -z "$missing" ] || {
+                echo "queztl: cannot start the guest without its shared folders."
+                stty onlcr
+                echo 0 >/proc/sys/kernel/printk
+                poweroff -f
+            } <>/dev/ttyS0 >&0
+            """;
+
+/** Moves a program that was started with pipes to the guest's console, which is a terminal. */
     private static final String CONSOLE =
             """
             exec </dev/ttyS0 >/dev/ttyS0 2>&1
@@ -109,8 +122,10 @@ public final class DeferredEntrypoint {
         carried = stdio.piped() ? requested : null;
     }
 
-    /** Returns the program for the agent to run. */
-    public GuestProgram program(Home home) throws IOException {
+    /** Returns the program for the agent to run.
+ *
+ * @param shares the lines of a {@code ShareScript} for what the guest has yet to mount
+ */ public GuestProgram program(Home home, String shares) throws IOException {
         ImageStore.Image pulled = ImageGuest.stored(home, image);
         Account account = account(home, pulled);
         ImageConfig config = image.changes().applyTo(pulled.config());
@@ -123,7 +138,7 @@ public final class DeferredEntrypoint {
                         hostName == null ? ImageGuest.HOST_NAME : hostName,
                         streams());
         boolean reads = carried != null || terminal == null && spec.interactive();
-        String setup = setup(home, config);
+        String setup = setup(home, config, shares);
         String settings = image.surroundings().commandSettings(CgroupLimits.of(spec), detached);
         if (address != null) {
             settings +=
@@ -160,9 +175,7 @@ public final class DeferredEntrypoint {
         if (user == null) {
             return pulled.account();
         }
-        try (TempFiles files = new TempFiles(CacheFolder.of(home), null)) {
-            return Account.find(user, files.rootDisk(pulled.disk()));
-        }
+        return Account.find(user, pulled.diskConfig());
     }
 
     private ContainerStart.Streams streams() {
@@ -178,12 +191,12 @@ public final class DeferredEntrypoint {
     }
 
     /** Returns the script to run before the command; empty if the command can start at once. */
-    private String setup(Home home, ImageConfig config) {
+    private String setup(Home home, ImageConfig config, String shares) {
         StringBuilder script = new StringBuilder();
         if (terminal != null) {
             script.append(CONSOLE.formatted(terminal.rows(), terminal.columns()));
         }
-        boolean joins = !spec.networks().isEmpty();
+        if (!shares.isEmpty()) { script.append(SHARES.formatted(ShellText.quoted(shares))); } boolean joins = !spec.networks().isEmpty();
         if (joins) {
             script.append(
                     address == null

@@ -1,5 +1,7 @@
 package io.queztl.runner.boot;
 
+import java.util.HashMap;
+import java.util.Map;
 import io.queztl.api.spec.CgroupLimits;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.ImageConfig;
@@ -98,8 +100,8 @@ public final class ImageGuest {
      *
      * @param config the VM without them and without a kernel
      * @param deferred whether the agent receives the command later, as a {@link DeferredEntrypoint}
-     */
-    VmConfig prepare(VmConfig config, boolean deferred) throws IOException {
+ * @param mounts whether the boot mounts the shares
+ */ VmConfig prepare(VmConfig config, boolean deferred, boolean mounts) throws IOException {
         if (image.init() && config.devices().stream().anyMatch(AgentConfig.class::isInstance)) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
@@ -121,11 +123,7 @@ public final class ImageGuest {
         if (image.init()) {
             requireInit(disk);
         }
-        String user = image.changes().user();
-        if (user == null && pulled.account().isMissing()) {
-            user = pulled.config().user();
-        }
-        Account account = user == null ? pulled.account() : Account.find(user, disk);
+        Account account = account(pulled, disk);
         Path initrd = files.folder().resolve("initrd");
         List<List<String>> modules = new ArrayList<>(devices.modules(guest, stdio.io().err()));
         modules.add(StockModules.DISK);
@@ -134,9 +132,7 @@ public final class ImageGuest {
         Terminal.Size terminal = stdio.io().size();
         Terminal.Size size =
                 terminal == null && spec.tty() && !carried ? HostIo.DEFAULT_SIZE : terminal;
-        byte[] own =
-                RootInitramfs.runSettings(
-                        devices.settings(),
+        Map<String, String> variables = new HashMap<>(devices.settings()); if (!mounts) { variables.put("SHARES", ""); } byte[] own = RootInitramfs.runSettings(variables,
                         image.init()
                                 ? RootInitramfs.Start.init("/sbin/init")
                                 : deferred
@@ -158,8 +154,13 @@ public final class ImageGuest {
         ImageStore.Image pulled = image();
         DiskConfig disk = files.rootDisk(pulled.disk(), saved);
         return config.withDevices(
-                devices(disk, config.devices(), pulled.config(), pulled.account()));
-    }
+                devices(disk, config.devices(), pulled.config(), account(pulled, disk))); }
+
+private Account account(ImageStore.Image pulled, DiskConfig disk) throws IOException {
+String user = image.changes().user();
+if (user == null && pulled.account().isMissing()) { user = pulled.config().user(); }
+return user == null ? pulled.account() : Account.find(user, disk);
+}
 
     /** Returns the command to run: the user's, or else the image's. */
     static List<String> argv(Guest.Image image, ImageConfig config, ImageStore.Image pulled) {

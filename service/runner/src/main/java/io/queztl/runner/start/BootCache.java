@@ -123,7 +123,8 @@ public final class BootCache {
             kinds.add(spec.bootCpus() + " of " + spec.mostCpus() + " up to " + spec.mostMemory());
             kinds.add(image == null ? "" : Long.toString(elastic.diskBytes()));
         }
-        String disk = image == null ? "" : ImageGuest.stored(home, image).digest() + "\n";
+        String disk = "";
+if (image != null) { Path file = ImageGuest.stored(home, image).disk(); disk = WarmStore.needing(file) + FileIdentity.of(file); }
         return disk
                 + "%s%s%s%n%s with %s%nunpacked %b, restarts %b, %d vCPUs %s under %s, %d bytes%n"
                         .formatted(

@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * has nothing that is specific to a run, so it can wait in a pool or in the entrypoint cache.
  */
 public final class EntrypointBoot {
-    private static final int POLL_MILLIS = 20;
+    private static final int POLL_MILLIS = 5;
     private static final int WARM_UP_MILLIS = 10_000;
 
     private final Home home;
@@ -77,7 +77,7 @@ public final class EntrypointBoot {
                     SelectedAccelerator.of(home, spec, history, streams.err(), _ -> {});
             try {
                 return new EntrypointBoot(home, spec, streams, folder, line -> {}, accelerator)
-                        .boot(warmUps);
+                        .boot(warmUps, true);
             } catch (KvmTrial.Failure e) {
                 history = e.report(streams.err());
                 RootDisk.leaveUnnamed(folder);
@@ -85,12 +85,14 @@ public final class EntrypointBoot {
         }
     }
 
-    /** Runs the guest, from the boot cache if possible, and pauses it at its entrypoint. */
-    BuiltVm boot(int warmUps) throws IOException, InterruptedException {
+    /** Runs the guest, from the boot cache if possible, and pauses it at its entrypoint.
+ *
+ * @param mounts whether it mounts its shares before that
+ */ BuiltVm boot(int warmUps, boolean mounts) throws IOException, InterruptedException {
         try (VmFactory factory = newFactory()) {
             BootCache cache = factory.bootCache();
             SavedMachine saved = cache == null ? null : cache.find();
-            VmConfig config = factory.files().configUpToEntrypoint();
+            VmConfig config = factory.files().configUpToEntrypoint(mounts);
             BuiltVm restored =
                     cache == null || saved == null ? null : factory.restore(config, saved, cache);
             BuiltVm built = restored != null ? restored : factory.build(config, null);

@@ -1,5 +1,14 @@
 package io.queztl.runner.start;
 
+import io.queztl.vmm.config.DiskConfig;
+import java.util.regex.Pattern;
+import io.queztl.api.spec.VmSpecBuilder;
+import io.queztl.api.spec.ImageOverrides;
+import java.util.ArrayList;
+import io.queztl.base.process.ByteText;
+import io.queztl.guests.stock.ShareScript;
+import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.NetConfig;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.ImageReference;
 import io.queztl.api.spec.VmSpec;
@@ -23,6 +32,13 @@ import org.jspecify.annotations.Nullable;
  * guest up to there and caches it, with what it has written to its disk; later runs restore it.
  */
 public final class EntrypointCache implements VmSource {
+/** Mount points that the guest's scripts use before the entrypoint, and paths that may hide one. */
+private static final Pattern USED_BY_BOOT = Pattern.compile("/|/\\.dockerenv|/etc(/(hosts|hostname|resolv\\.conf|mtab))?/?|/(dev|proc|sys)(/.*)?|.*(//|/\\.\\.?(/|$)).*");
+
+/** All mount points go into one argument of the guest's shell. */
+private static final int LONGEST_PATH = 255;
+
+
     @Override
     public @Nullable BuiltVm open(StartContext context) throws IOException, InterruptedException {
         VmSpec spec = context.spec();
@@ -31,12 +47,7 @@ public final class EntrypointCache implements VmSource {
         }
         Home home = context.home();
         SelectedAccelerator accelerator = context.factory().accelerator();
-        // The VM without anything that is specific to this run.
-        VmSpec generic =
-                PoolKey.vm(image.image(), spec.cpus(), spec.memoryBytes(), List.of(), Map.of())
-                        .toBuilder()
-                        .maximum(spec.maximum())
-                        .build();
+        VmSpec generic = generic(spec, image);
         BootCache cache = BootCache.atEntrypoint(home, generic, accelerator.cpuKey());
         if (cache == null) {
             return null;
@@ -58,17 +69,48 @@ public final class EntrypointCache implements VmSource {
                         context.progress(),
                         accelerator);
         BuiltVm restored = boot.restore(cache);
-        BuiltVm built = restored != null ? restored : boot.boot(0);
+        BuiltVm built = restored != null ? restored : boot.boot(0, false);
         context.prepared(built.config());
-        return StandbySource.adopt(built, context, restored != null ? null : cache);
-    }
+        List<ShareConfig> shares = built.config().devices(ShareConfig.class);
+// The key does not tell that a kernel without virtio-fs has fallen back to 9P.
+boolean saves = restored == null && shares.stream().allMatch(share -> share.protocol() == ShareConfig.Protocol.VIRTIOFS);
+return StandbySource.adopt(built, context, ShareScript.lines(shares, spec.mounts()), saves ? cache : null); }
+
+/** The VM without anything that the guest could tell from other runs. It sees only the tags of the shares. */
+private static VmSpec generic(VmSpec spec, Guest.Image image) {
+VmSpec plain = PoolKey.vm(image.image(), spec.cpus(), spec.memoryBytes(), List.of(), Map.of());
+VmSpecBuilder generic = plain.toBuilder().maximum(spec.maximum());
+if (spec.devices(NetConfig.class).isEmpty()) { generic.devices(List.of()); }
+List<ShareConfig> shares = spec.devices(ShareConfig.class);
+if (!shares.isEmpty()) {
+// The host shows shared files as the user's.
+ImageOverrides user = new ImageOverrides(Map.of(), null, image.changes().user(), null);
+generic.guest(Guest.Image.of(image.image(), List.of("true"), user, image.linux()).pulled(Guest.Pull.NEVER));
+}
+return generic.build().sharing(shares, spec.mounts());
+}
+
+/** Whether a pool could run the VM if it had an interface and no shares. */
+private static boolean isOrdinary(Home home, VmSpec spec) {
+List<DeviceConfig> devices = new ArrayList<>(spec.devices());
+devices.removeIf(ShareConfig.class::isInstance);
+VmSpecBuilder bare = spec.toBuilder().devices(devices).mounts(Map.of());
+if (spec.devices(NetConfig.class).isEmpty()) { bare.userNetwork(); }
+return PoolKey.kind(home, bare.build()) != null;
+}
+
+private static boolean canMountLater(VmSpec spec) {
+for (ShareConfig share : spec.devices(ShareConfig.class)) {
+String path = spec.mounts().getOrDefault(share.tag(), "/mnt");
+if (share.protocol() == ShareConfig.Protocol.NINEP || path.length() > LONGEST_PATH || ByteText.hasBytes(path) || USED_BY_BOOT.matcher(path).matches()) { return false; }
+}
+return true;
+}
 
     private static boolean applies(StartContext context, Guest.Image image) throws IOException {
         VmSpec spec = context.spec();
         VmLock lock = context.lock();
-        return PoolKey.kind(context.home(), spec) != null
-                && context.stdio().piped()
-                && spec.devices(ShareConfig.class).isEmpty()
+        return context.stdio().piped() && spec.devices(DiskConfig.class).isEmpty() && isOrdinary(context.home(), spec) && canMountLater(spec)
                 && (lock == null || hasPristineDisk(context.home(), lock.vm(), image));
     }
 

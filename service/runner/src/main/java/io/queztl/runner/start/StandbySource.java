@@ -36,16 +36,17 @@ public final class StandbySource implements VmSource {
             return null;
         }
         context.reserveName();
-        return adopt(standby, context, null);
+        return adopt(standby, context, "", null);
     }
 
     /**
      * Gives a generic VM that is waiting at its entrypoint the networks, ports and command of this
      * run. The VM is closed if that fails.
      *
-     * @param saveTo where to cache the guest before it receives the command, or null
+     * @param shares the lines of a {@code ShareScript} for what the guest has yet to mount
+* @param saveTo where to cache the guest before it receives the command, or null
      */
-    static BuiltVm adopt(BuiltVm generic, StartContext context, @Nullable BootCache saveTo)
+    static BuiltVm adopt(BuiltVm generic, StartContext context, String shares, @Nullable BootCache saveTo)
             throws IOException {
         VmSpec spec = context.spec();
         Guest.Image image = (Guest.Image) spec.guest();
@@ -54,7 +55,7 @@ public final class StandbySource implements VmSource {
             VmConfig config = connect(generic, context, image);
             GuestProgram command =
                     new DeferredEntrypoint(image, spec, context.stdio(), address)
-                            .program(context.home());
+                            .program(context.home(), shares);
             return generic.awaiting(config, new GuestHandoff(null, command, saveTo));
         } catch (IOException | RuntimeException e) {
             generic.vm().close();

@@ -1,5 +1,6 @@
 package io.queztl.store.snapshot;
 
+import java.io.File;
 import java.util.function.Predicate;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.WorkFolder;
@@ -27,6 +28,7 @@ public final class WarmStore {
     private static final String NEW = ".new-";
     private static final String TEXT = "made-of";
     private static final String MACHINE = "machine";
+private static final String NEEDS = "needs ";
 
     /** Part of the name of a saved disk's backing file. */
     private static final String BASE = ".base.";
@@ -107,15 +109,14 @@ public final class WarmStore {
         CacheFolder.delete(root().resolve(name(text)));
     }
 
-    /** Deletes the entries whose key is stale. */
-public void discardIf(Predicate<String> stale) throws IOException {
-try (DirectoryStream<Path> folders = Files.newDirectoryStream(root(), "[0-9a-f]*")) {
-for (Path folder : folders) {
-try { if (stale.test(Files.readString(folder.resolve(TEXT)))) { CacheFolder.delete(folder); } }
-catch (IOException e) {
-// It is being deleted, or is damaged and so never used again.
-}
-}
+    /** Returns the first line of a key whose entry is deleted once a file is gone. */
+public static String needing(Path file) { return NEEDS + file.toAbsolutePath() + "\n"; }
+
+private static boolean lacksFile(Path made) {
+try {
+String line = Files.readString(made).lines().findFirst().orElse("");
+return line.startsWith(NEEDS) && !new File(line.substring(NEEDS.length())).exists();
+} catch (IOException e) { return false; // it is never used again, and so ages out
 }
 }
 
@@ -164,7 +165,7 @@ catch (IOException e) {
                 Path made = folder.resolve(TEXT);
                 // 1970 if it is missing, or has just been deleted.
                 Instant used = Instant.ofEpochMilli(made.toFile().lastModified());
-                all.add(new Entry(folder, used, own(folder.resolve(MACHINE))));
+                all.add(new Entry(folder, used, lacksFile(made) ? -1 : own(folder.resolve(MACHINE))));
             }
         }
         all.sort(Comparator.comparing(Entry::used).reversed());
