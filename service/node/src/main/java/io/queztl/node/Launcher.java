@@ -1,5 +1,9 @@
 package io.queztl.node;
 
+import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.DiskConfig;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.api.LaunchJson;
 import io.queztl.api.LaunchEvent;
 import io.queztl.api.LaunchRequest;
 import io.queztl.api.VmDefinition;
@@ -143,17 +147,19 @@ public final class Launcher {
             }
             AotCache.make(home);
             if (standbyFor(vm) instanceof StandbyRunner next) {
-                next.prepareWhenIdle();
+                next.prepareWhenIdle(LaunchJson.write(request, home));
             }
             return name;
         }
     }
 
     private @Nullable StandbyRunner standbyFor(VmDefinition vm) {
-        return vm.spec().guest() instanceof Guest.Image && PoolKey.isAnywhere(vm.spec())
-                ? standby
-                : null;
-    }
+        VmSpec spec = vm.spec();
+return spec.guest() instanceof Guest.Image && spec.inspection().isNone() && spec.devices().stream().allMatch(Launcher::suitsStandby) ? standby : null; }
+
+/** Unlike a pool's worker, the standby runner has the environment of this process. */
+private static boolean suitsStandby(DeviceConfig device) {
+return PoolKey.isAnywhere(device) || device instanceof DiskConfig disk && disk.location().startsWith("/"); }
 
     private RunnerConnection connect(LaunchRequest request, Path log, boolean pristine) {
         DescriptorSocket worker = new PoolClient(home).offer(request, pristine);

@@ -12,6 +12,11 @@ import org.jspecify.annotations.Nullable;
 /** Waits for the end of a VM's run. */
 final class VmWaiter {
     private static final int POLL_MILLIS = 20;
+
+/** For so many polls the lock is tested in between: they are a large part of a short run. */
+private static final int EAGER_POLLS = 50;
+
+private static final int EAGER_MILLIS = 4;
     private static final int MOST_REMEMBERED = 10_000;
 
     /** The last exits of the VMs that this node removed, by id, oldest first; guarded by this. */
@@ -49,7 +54,7 @@ final class VmWaiter {
     VmExit awaitRun(StoredVm vm, long after) throws InterruptedException {
         VmExit seen = VmExit.UNKNOWN;
         RunWatch watch = new RunWatch(vm);
-        while (Files.exists(vm.folder())) {
+        for (int polls = 0; Files.exists(vm.folder()); polls++) {
             VmRun run = vm.run();
             // After the run is read: one that has migrated looks killed.
             boolean running = watch.running();
@@ -60,17 +65,19 @@ final class VmWaiter {
             if (run != null && run.number() > after && run.ended() != null) {
                 seen = exit(run);
                 if (!running) {
-                    return seen;
-                }
-            }
-            TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
+                    return seen; } } if (running && polls < EAGER_POLLS) { pauseWhileRunning(vm); } else { TimeUnit.MILLISECONDS.sleep(POLL_MILLIS); }
         }
         watch.running();
         watch.requireNotLeft();
         return afterRemoval(vm, seen);
     }
 
-    private synchronized VmExit afterRemoval(StoredVm vm, VmExit otherwise) {
+    private static void pauseWhileRunning(StoredVm vm) throws InterruptedException {
+int waited = 0;
+do { TimeUnit.MILLISECONDS.sleep(EAGER_MILLIS); waited += EAGER_MILLIS; } while (waited < POLL_MILLIS && vm.running());
+}
+
+private synchronized VmExit afterRemoval(StoredVm vm, VmExit otherwise) {
         return removed.getOrDefault(vm.id(), otherwise);
     }
 }

@@ -1,5 +1,6 @@
 package io.queztl.runner;
 
+import java.io.ByteArrayOutputStream;
 import io.queztl.api.spec.AcceleratorChoice;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
@@ -37,7 +38,19 @@ final class WarmUp {
         }
     }
 
-    /** Warms up a runner whose source is waiting. */
+    /** Like {@link #untilInput}, after a line with an earlier request, whose start is rehearsed. */
+static void forStart(Home home, InputStream in) throws IOException {
+ByteArrayOutputStream example = new ByteArrayOutputStream();
+for (int next; (next = in.read()) >= 0 && next != '\n'; ) { example.write(next); }
+if (in.available() == 0) { StartRehearsal.run(home, example.toByteArray(), !mayUseKvm(home, AcceleratorChoice.AUTO)); }
+untilInput(home, in);
+if (in.available() == 0) {
+// Otherwise the first collection would fall into the start.
+System.gc();
+}
+}
+
+/** Warms up a runner whose source is waiting. */
     static void briefly(Home home, VmSpec vm) {
         long end = System.nanoTime() + BRIEF.toNanos();
         while (System.nanoTime() - end < 0 && rehearse(home, vm.accelerator())) {

@@ -1,5 +1,6 @@
 package io.queztl.linux;
 
+import org.jspecify.annotations.Nullable;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.channels.FileChannel;
@@ -31,7 +32,20 @@ public final class DurableFiles {
     private static final int EINVAL = 22;
     private static final int EOPNOTSUPP = 95;
 
-    private DurableFiles() {}
+    /** A folder that this thread will {@link #publish} or delete, so that nothing in it needs a sync. */
+private static final ThreadLocal<@Nullable Path> DRAFT = new ThreadLocal<>();
+
+private DurableFiles() {}
+
+/** Ends {@link #draft}. */
+public interface Draft extends AutoCloseable { @Override void close(); }
+
+/** Omits this thread's syncs within a folder until the result is closed; {@link #publish} then syncs each file once. */
+public static Draft draft(Path folder) {
+Path outer = DRAFT.get();
+if (outer == null || !folder.startsWith(outer)) { DRAFT.set(folder); }
+return () -> DRAFT.set(outer);
+}
 
     /** Creates or replaces a file with UTF-8 text. Only its owner can read it. */
     public static void write(Path file, String text) throws IOException {
@@ -169,7 +183,7 @@ public final class DurableFiles {
     }
 
     /** Syncs the content of a file, but not its name. */
-    public static void sync(Path file) throws IOException {
+    public static void sync(Path file) throws IOException { if (DRAFT.get() instanceof Path draft && file.normalize().startsWith(draft)) { return; }
         // A pending interrupt would close the channel, and a thread that is ending has state to
         // save.
         boolean interrupted = Thread.interrupted();

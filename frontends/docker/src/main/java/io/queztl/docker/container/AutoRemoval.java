@@ -125,9 +125,7 @@ final class AutoRemoval {
     /** Waits until a container has left the node, or any client has removed it. */
     void awaitAbsence(String id) throws InterruptedException {
         StoredVm vm = node.store().find(id);
-        while (!awaitIfRemoved(id, vm)) {
-            TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
-        }
+        for (int polls = 0; !awaitIfRemoved(id, vm); polls++) { pause(polls); }
     }
 
     /**
@@ -135,14 +133,16 @@ final class AutoRemoval {
      */
     boolean awaitIfRemoved(String id, @Nullable StoredVm vm) throws InterruptedException {
         boolean gone = isGone(vm);
-        while (removing.contains(id)) {
-            TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
+        for (int polls = 0; removing.contains(id); polls++) { pause(polls);
             gone = isGone(vm);
         }
         return gone;
     }
 
-    private static boolean isGone(@Nullable StoredVm vm) {
+    /** Most removals take a few milliseconds. */
+private static void pause(int polls) throws InterruptedException { TimeUnit.MILLISECONDS.sleep(Math.min(1 + polls / 8, POLL_MILLIS)); }
+
+private static boolean isGone(@Nullable StoredVm vm) {
         return vm == null || Files.notExists(vm.folder()) || vm.place().hidden();
     }
 }

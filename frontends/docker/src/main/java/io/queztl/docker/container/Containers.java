@@ -267,7 +267,7 @@ public final class Containers implements ImageUse {
                             draft -> {
                                 disk.create(draft.folder());
                                 OutputLog.begin(draft);
-                                new Container(draft, request.about(id), node.home()).save();
+                                new Container(draft, request.about(id), node.home()).save(); if (body.object("HostConfig").flag("AutoRemove")) { draft.markDisposable(); }
                             });
         } finally {
             if (vm == null) {

@@ -1,5 +1,6 @@
 package io.queztl.docker.stream;
 
+import java.util.Objects;
 import io.queztl.api.control.ExecFrames;
 import io.queztl.api.control.VmStream;
 import io.queztl.docker.cluster.Engine;
@@ -102,9 +103,8 @@ public final class OutputFeed implements VmStream {
                 Engine.POSITION, position.putLong(reader.position()).putLong(nanos).array());
     }
 
-    private static void pause(int millis) throws InterruptedIOException {
-        try {
-            TimeUnit.MILLISECONDS.sleep(millis);
+    /** The end of the run ends the pause. */
+private void pause(int millis) throws InterruptedIOException { try { Objects.requireNonNull(watcher).join(millis);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new InterruptedIOException("interrupted while waiting for output");

@@ -1,5 +1,6 @@
 package io.queztl.guests.oci;
 
+import java.util.Arrays;
 import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.ImageConfig;
@@ -231,7 +232,7 @@ private static final long SMALL_BYTES = 32 << 20;
     /** Copies an image's metadata into a VM's folder, so that the VM outlives the image. */
     public static void copyMetadata(Image image, Path folder) throws IOException {
         Path copy = copy(image.disk().resolveSibling("."), folder, FACTS, CONFIG);
-        DurableFiles.write(copy.resolve(DIGEST), image.digest());
+        update(copy.resolve(DIGEST), image.digest().getBytes(StandardCharsets.UTF_8));
     }
 
     /** Copies the image metadata of another VM, whose disk this VM takes. */
@@ -242,10 +243,11 @@ private static final long SMALL_BYTES = 32 << 20;
     private static Path copy(Path from, Path folder, String... files) throws IOException {
         Path copy = DurableFiles.createFolders(folder.resolve(OF_VM));
         for (String file : files) {
-            DurableFiles.write(copy.resolve(file), Files.readAllBytes(from.resolve(file)));
-        }
-        return copy;
-    }
+            update(copy.resolve(file), Files.readAllBytes(from.resolve(file))); } return copy; }
+
+private static void update(Path file, byte[] content) throws IOException {
+if (file.toFile().length() != content.length || !Files.isRegularFile(file) || !Arrays.equals(Files.readAllBytes(file), content)) { DurableFiles.write(file, content); }
+}
 
     /** Writes minimal image metadata for a VM whose disk does not come from an image. */
     public static void writeDefaultMetadata(Path folder) throws IOException {

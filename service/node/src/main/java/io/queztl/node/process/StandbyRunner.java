@@ -1,5 +1,6 @@
 package io.queztl.node.process;
 
+import java.io.OutputStream;
 import io.queztl.base.DebugLog;
 import io.queztl.base.files.FileIdentity;
 import io.queztl.base.files.Home;
@@ -21,13 +22,17 @@ public final class StandbyRunner implements AutoCloseable {
 
     private static final Duration BUSY_LIMIT = Duration.ofSeconds(15);
 
-    private final Home home;
+    /** A longer example could fill the pipe, and so block its sender. */
+private static final int MAX_EXAMPLE_BYTES = 32 << 10;
+
+private final Home home;
     private final QueztlProgram.Standby purpose;
 
     // guarded by this
     private @Nullable Process process;
     private String program = "";
-    private long expires;
+    private byte[] example = {};
+private long expires;
     private boolean awaitingIdleCpu;
     private boolean closed;
 
@@ -52,14 +57,17 @@ public final class StandbyRunner implements AutoCloseable {
                             .start();
             process = started;
             Thread.startVirtualThread(() -> expire(started));
+if (purpose == QueztlProgram.Standby.START) { OutputStream in = started.getOutputStream(); in.write(example); in.write('\n'); in.flush(); }
         } catch (IOException e) {
             // The next VM gets a runner of its own, whose start reports why that fails.
             DebugLog.ended(StandbyRunner.class, "the start of a standby runner", e);
         }
     }
 
-    /** Returns at once, and calls {@link #prepare} when a CPU is idle, or after some seconds. */
-    public synchronized void prepareWhenIdle() {
+    /** Returns at once, and calls {@link #prepare} when a CPU is idle, or after some seconds.
+ *
+ * @param request a launch request like the next one, for the runner to rehearse
+ */ public synchronized void prepareWhenIdle(byte[] request) { if (request.length <= MAX_EXAMPLE_BYTES) { example = request; }
         if (!awaitingIdleCpu) {
             awaitingIdleCpu = true;
             Thread.startVirtualThread(this::awaitIdleCpu);

@@ -107,7 +107,7 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
      */
     public void await(int seconds, int most) throws ControlException, InterruptedException {
         long begin = System.nanoTime();
-        long delay = HostDelay.nanos();
+        if (isReady()) { return; } long delay = HostDelay.nanos();
         long timeout = TimeUnit.SECONDS.toNanos(longBoot && link.isEarly() ? most : seconds);
         while (!isReady()) {
             long waited = System.nanoTime() - begin;
@@ -116,7 +116,7 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
                 throw new ControlException(
                         "the agent in the guest does not answer: the guest is still booting, or has no agent or an outdated one.");
             }
-            Thread.sleep(POLL_MILLIS);
+            Thread.sleep(Math.clamp(TimeUnit.NANOSECONDS.toMillis(waited) / 8, 1, POLL_MILLIS));
         }
     }
 

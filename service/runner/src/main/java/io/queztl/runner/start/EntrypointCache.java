@@ -1,5 +1,9 @@
 package io.queztl.runner.start;
 
+import io.queztl.runner.cpu.AcceleratorPolicy;
+import io.queztl.runner.console.StdioMode;
+import io.queztl.runner.boot.DeferredEntrypoint;
+import io.queztl.base.process.HostIo;
 import io.queztl.vmm.config.DiskConfig;
 import java.util.regex.Pattern;
 import io.queztl.api.spec.VmSpecBuilder;
@@ -75,6 +79,18 @@ private static final int LONGEST_PATH = 255;
 // The key does not tell that a kernel without virtio-fs has fallen back to 9P.
 boolean saves = restored == null && shares.stream().allMatch(share -> share.protocol() == ShareConfig.Protocol.VIRTIOFS);
 return StandbySource.adopt(built, context, ShareScript.lines(shares, spec.mounts()), saves ? cache : null); }
+
+/** Restores a VM's cached guest, if there is one, and closes it unstarted. The folder gets its disk. */
+public static void rehearse(Home home, VmSpec spec, Path folder) throws IOException {
+if (!(spec.guest() instanceof Guest.Image image) || !isOrdinary(home, spec)) { return; }
+HostIo io = HostIo.NONE;
+new DeferredEntrypoint(image, spec, StdioMode.of(spec, io, true), null).program(home, "");
+SelectedAccelerator accelerator = SelectedAccelerator.of(home, spec, AcceleratorPolicy.History.NONE, io.err(), _ -> {});
+VmSpec generic = generic(spec, image);
+
+if (BootCache.atEntrypoint(home, generic, accelerator.cpuKey()) instanceof BootCache cache
+&& new EntrypointBoot(home, generic, io, folder, _ -> {}, accelerator).restore(cache) instanceof BuiltVm built) { built.vm().close(); }
+}
 
 /** The VM without anything that the guest could tell from other runs. It sees only the tags of the shares. */
 private static VmSpec generic(VmSpec spec, Guest.Image image) {
