@@ -73,6 +73,8 @@ uint64_t read_number(const char **text); /* and a colon behind it */
 void say(const char *text);
 const char *decimal(int number);
 void report_start(void); /* before the execve that the host is to hear of */
+void watch_start(void); /* after that, in a parent of the process that makes the execve */
+void fork_watcher(void); /* or in that process, if it has no such parent */
 void give_up(int status) __attribute__((noreturn)); /* for the reason that was said */
 
 /* container.c */
@@ -83,6 +85,9 @@ void write_file(const char *path, const char *text, size_t bytes);
 
 /* address.c */
 void set_address(const char *settings);
+
+/* names.c */
+void set_names(const char *settings);
 
 /* memory.c, for the keeper */
 void prepare_memory(const char *settings); /* before the command starts */

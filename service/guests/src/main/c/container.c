@@ -10,6 +10,7 @@
 #define CGROUPS "/sys/fs/cgroup"
 #define MNT_DETACH 2
 #define JOIN_MILLIS 60000
+#define LINGER_MILLIS 250
 
 void write_file(const char *path, const char *text, size_t bytes)
 {
@@ -69,11 +70,24 @@ static int end_status(int command, const siginfo_t *end)
                number == SIGHUP ? LINUX_REBOOT_CMD_RESTART : LINUX_REBOOT_CMD_POWER_OFF);
 }
 
+/* The VM may end with this process, and closed TCP sockets may have data left to send. */
+static void await_connections(void)
+{
+    char text[256];
+    for (int i = 0; i < LINGER_MILLIS && read_file("/proc/net/sockstat", text, sizeof text) > 0; i += 5) {
+        const char *at = text;
+        while (*at && !starts(at, "orphan ")) at++;
+        if (!*at || starts(at, "orphan 0")) return;
+        SYS(poll, 0, 0, 5);
+    }
+}
+
 static void keep(int command)
 {
     uint64_t all = ALL_SIGNALS;
     siginfo_t info = {0};
     struct signalfd_siginfo signal;
+    watch_start();
     SYS(close_range, 3, ~0U, 0);
     int signals = SYS(signalfd4, -1, &all, 8, O_NONBLOCK);
     while (SYS(waitid, P_PID, command, &info, WEXITED | WNOHANG | WNOWAIT) < 0 || !info.si_pid) {
@@ -84,6 +98,7 @@ static void keep(int command)
         }
     }
     report_kills();
+    await_connections();
     SYS(exit_group, end_status(command, &info));
 }
 
@@ -127,6 +142,7 @@ void create_container(const char *settings)
     prepare_memory(settings);
     long child = fork_into(CGROUPS "/container", CLONE_NEWPID | CLONE_NEWNS);
     if (child > 0) keep(child);
+    if (child < 0) fork_watcher();
     long digits = SYS(readlink, "/proc/self", self, sizeof self);
     /* On a kernel without PID namespaces, this process becomes the command. */
     if (child == 0) {

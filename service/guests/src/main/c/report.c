@@ -3,7 +3,7 @@
 
 static char reason[900];
 static size_t reason_bytes;
-static int status_port = -1, watcher = -1;
+static int status_port = -1, watcher = -1, watched = -1;
 
 void say(const char *text)
 {
@@ -29,24 +29,33 @@ static void tell(const char *text)
     SYS(write, status_port, text, length(text));
 }
 
-/*
- * A successful execve closes a pipe, whose other end a watcher has. The watcher is a grandchild, so
- * that the program has no child it does not know of.
- */
+/* A successful execve closes a pipe, whose other end a watcher has. */
 void report_start(void)
 {
     int ends[2];
-    char failed;
     status_port = SYS(open, "/dev/ttyS1", O_WRONLY | O_NOCTTY | O_CLOEXEC, 0);
     if (status_port < 0 || SYS(pipe2, ends, O_CLOEXEC) < 0) return;
-    long child = SYS(fork, 0);
+    watched = ends[0];
+    watcher = ends[1];
+}
+
+void watch_start(void)
+{
+    char failed;
+    if (watched < 0) return;
+    SYS(close, watcher);
+    if (SYS(read, watched, &failed, 1) == 0) tell("started\n");
+}
+
+/* The watcher is a grandchild, so that the program has no child it does not know of. */
+void fork_watcher(void)
+{
+    long child = watched < 0 ? -1 : SYS(fork, 0);
     if (child == 0) {
-        SYS(close, ends[1]);
-        if (SYS(fork, 0) == 0 && SYS(read, ends[0], &failed, 1) == 0) tell("started\n");
+        if (SYS(fork, 0) == 0) watch_start();
         SYS(exit_group, 0);
     }
     if (child > 0) SYS(wait4, child);
-    watcher = ends[1];
 }
 
 void give_up(int status)

@@ -149,8 +149,10 @@ void become(const struct program *program)
     const char *name = program->words[0];
     int with_init = has_setting(program->settings, 'i');
     set_address(program->settings);
+    set_names(program->settings);
     if (has_setting(program->settings, 'r')) report_start();
     if (has_setting(program->settings, 'p')) create_container(program->settings);
+    else fork_watcher();
     if (with_init) SYS(symlink, "agent", INIT_PROGRAM);
     await_relays(program->settings);
     if (program->folder && *program->folder && SYS(chdir, program->folder) < 0) {

@@ -26,7 +26,7 @@ record StepProgram(
         String mounts) {
     private static final String SCRIPT =
             """
-            mkdir -p %1$s
+            [ -d %1$s ] || mkdir -p %1$s
             %2$s%3$s
             [ -n "$status" ] || cd %1$s 2>/dev/null || refuse 'the working folder '%1$s
             if [ -z "$status" ]; then

@@ -6,13 +6,11 @@ home=/dev/.queztl
 # What a step can change outside its namespaces and the disk. Elastic memory cannot grow under a second
 # keeper, so its size is a part, too.
 fingerprint() {
-    local line file
+    local line
     echo /dev/* /dev/.[!.]* /dev/shm/* /dev/shm/.[!.]* /dev/mqueue/*
     read -r line </proc/meminfo
     echo "$line"
-    for file in /etc/resolv.conf /proc/net/route /proc/sysvipc/*; do
-        while read -r line; do echo "$line"; done <"$file"
-    done
+    cat /etc/resolv.conf /proc/net/route /proc/sysvipc/*
 } 2>/dev/null
 
 run() {

@@ -1,5 +1,7 @@
 package io.queztl.runner.boot;
 
+import io.queztl.vmm.config.NetConfig;
+import io.queztl.vmm.config.ShareConfig;
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.spec.CgroupLimits;
 import io.queztl.api.spec.Guest;
@@ -52,7 +54,7 @@ public final class DeferredEntrypoint {
     /** Mounts shares, and fails as the boot does. The shell has the variables of the command. */
 private static final String SHARES =
             """
-            BUSYBOX=/dev/.queztl/busybox SHARES=%s missing=
+            BUSYBOX= SHARES=%s missing=
             . /dev/.queztl/shares </dev/null >/dev/ttyS0 2>&1
             [ -z "$missing" ] || {
                 echo "queztl: cannot start the guest without its shared folders."
@@ -151,7 +153,10 @@ private static final String SHARES =
                                     Subnet.address(NetworkInfo.DEFAULT.gateway()))
                             + ",";
         }
-        if (setup.isEmpty()) {
+        if (setup.isEmpty() && agentSetsNames()) {
+settings += "h" + hostName + ":" + (address == null ? "127.0.0.1" : Subnet.text(address) + ":" + NetworkInfo.DEFAULT.gateway()) + ",";
+}
+if (setup.isEmpty()) {
             return new GuestProgram(
                     argv,
                     variables,
@@ -190,9 +195,16 @@ private static final String SHARES =
         return program.argv().getFirst().equals(SHELL);
     }
 
-    /** Returns the script to run before the command; empty if the command can start at once. */
+    /** Whether the host name is a container's short id, its address is known, and no share hides a file for them. */
+private boolean agentSetsNames() {
+return image.hostName() instanceof String name && name.matches("[0-9a-f]{12}") && (address != null || spec.devices(NetConfig.class).isEmpty()) && spec.devices(ShareConfig.class).isEmpty();
+}
+
+/** Returns the script to run before the command; empty if the command can start at once. */
     private String setup(Home home, ImageConfig config, String shares) {
-        StringBuilder script = new StringBuilder();
+        String containerSetup = ContainerScript.of(home, image.surroundings(), config.volumes(), spec.devices(), spec.maximum());
+if (agentSetsNames() && terminal == null && shares.isEmpty() && containerSetup.isEmpty() && image.changes().workingFolder() == null) { return ""; }
+StringBuilder script = new StringBuilder();
         if (terminal != null) {
             script.append(CONSOLE.formatted(terminal.rows(), terminal.columns()));
         }
@@ -209,13 +221,7 @@ private static final String SHARES =
             String name = hostName == null ? ImageGuest.HOST_NAME : hostName;
             script.append("set_name ").append(ShellText.quoted(name)).append('\n');
         }
-        String containerSetup =
-                ContainerScript.of(
-                        home,
-                        image.surroundings(),
-                        config.volumes(),
-                        spec.devices(),
-                        spec.maximum());
+        
         if (!script.isEmpty()
                 || !containerSetup.isEmpty()
                 || image.changes().workingFolder() != null) {

@@ -136,7 +136,7 @@ public final class ImageGuest {
                         image.init()
                                 ? RootInitramfs.Start.init("/sbin/init")
                                 : deferred
-                                        ? ContainerStart.later(pulled.config(), HOST_NAME)
+                                        ? ContainerStart.later(pulled.config(), HOST_NAME, ContainerScript.diskLimit(spec.maximum()))
                                         : command(pulled, account, streams(size != null, carried)),
                         size,
                         image.linux().verbose());
@@ -269,7 +269,7 @@ return user == null ? pulled.account() : Account.find(user, disk);
                 hostName == null ? HOST_NAME : hostName,
                 streams,
                 image.surroundings().commandSettings(CgroupLimits.of(spec), stdio.detached()),
-                ContainerScript.of(
+                ContainerScript.diskLimit(spec.maximum()) + ContainerScript.of(
                         home,
                         image.surroundings(),
                         config.volumes(),

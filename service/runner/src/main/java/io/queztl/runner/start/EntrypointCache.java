@@ -1,5 +1,10 @@
 package io.queztl.runner.start;
 
+import io.queztl.base.DebugLog;
+import java.nio.file.Files;
+import io.queztl.store.snapshot.WarmStore;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.guests.oci.ImageStore;
 import io.queztl.runner.cpu.AcceleratorPolicy;
 import io.queztl.runner.console.StdioMode;
 import io.queztl.runner.boot.DeferredEntrypoint;
@@ -60,7 +65,7 @@ private static final int LONGEST_PATH = 255;
         if (image.pull() != Guest.Pull.NEVER) {
             ImageGuest.store(home, context.progress()).obtain(ImageReference.parse(image.image()));
         }
-        Path vmFolder = context.vmFolder();
+        if (isFirstRunOfBuild(home, image)) { return null; } Path vmFolder = context.vmFolder();
         if (vmFolder != null) {
             RootDisk.leaveUnnamed(vmFolder);
         }
@@ -113,6 +118,16 @@ devices.removeIf(ShareConfig.class::isInstance);
 VmSpecBuilder bare = spec.toBuilder().devices(devices).mounts(Map.of());
 if (spec.devices(NetConfig.class).isEmpty()) { bare.userNetwork(); }
 return PoolKey.kind(home, bare.build()) != null;
+}
+
+/** Many built images run only once, so their guests are cached from the second run on. */
+private static boolean isFirstRunOfBuild(Home home, Guest.Image image) throws InterruptedException {
+ImageStore.Image stored = ImageGuest.stored(home, image);
+WarmStore store = new WarmStore(CacheFolder.of(home));
+String hasRun = WarmStore.needing(stored.disk());
+if (!stored.diskConfig().overlay() || store.find(hasRun) != null) { return false; }
+try { store.keep(hasRun, Files::createDirectory); } catch (IOException e) { DebugLog.ended(EntrypointCache.class, "the note of an image's first run", e); }
+return true;
 }
 
 private static boolean canMountLater(VmSpec spec) {

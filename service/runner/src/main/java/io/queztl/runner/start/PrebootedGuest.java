@@ -48,6 +48,9 @@ public final class PrebootedGuest {
     /** A finished run waits for its guest to be cached for its own duration divided by this. */
     private static final int CACHE_WAIT_DIVISOR = 2;
 
+/** A short container is over before its guest is written, and each would try again. */
+private static final Duration LEAST_DETACHED_WAIT = Duration.ofSeconds(3);
+
     /** The extra wait if the guest is written and only has to be synced to the host's disk. */
     private static final Duration SYNC_WAIT = Duration.ofSeconds(30);
 
@@ -60,7 +63,7 @@ public final class PrebootedGuest {
 
     private final @Nullable BootCache saveTo;
     private final boolean disposable;
-    private final boolean distro;
+    private final boolean distro; private final boolean detached;
     private final CompletableFuture<Void> handedOff = new CompletableFuture<>();
     private final long started = System.nanoTime();
     private @Nullable Thread thread;
@@ -90,7 +93,7 @@ public final class PrebootedGuest {
         this.built = built;
         this.agent = agent;
         settings = handoff.settings();
-        saveTo = handoff.saveTo();
+        saveTo = handoff.saveTo(); detached = stdio.detached() && handoff.entrypoint() != null;
         disposable = !persistent && leavesNothing(spec);
         distro = spec.guest() instanceof Guest.Distro;
         if (distro) {
@@ -238,7 +241,7 @@ public final class PrebootedGuest {
      */
     public void awaitCached(boolean stopped) throws InterruptedException {
         Thread running = thread;
-        Duration limit = Duration.ofNanos((System.nanoTime() - started) / CACHE_WAIT_DIVISOR);
+        Duration limit = Duration.ofNanos((System.nanoTime() - started) / CACHE_WAIT_DIVISOR); if (detached && limit.compareTo(LEAST_DETACHED_WAIT) < 0) { limit = LEAST_DETACHED_WAIT; }
         // A guest that ended before its handoff was not saved.
         if (running != null
                 && (stopped
