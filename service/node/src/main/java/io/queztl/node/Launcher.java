@@ -1,13 +1,11 @@
 package io.queztl.node;
 
-import io.queztl.vmm.config.DeviceConfig;
-import io.queztl.vmm.config.DiskConfig;
-import io.queztl.api.spec.VmSpec;
-import io.queztl.api.LaunchJson;
 import io.queztl.api.LaunchEvent;
+import io.queztl.api.LaunchJson;
 import io.queztl.api.LaunchRequest;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
@@ -28,6 +26,8 @@ import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.TransientLogs;
 import io.queztl.store.vm.VmLock;
+import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -155,11 +155,18 @@ public final class Launcher {
 
     private @Nullable StandbyRunner standbyFor(VmDefinition vm) {
         VmSpec spec = vm.spec();
-return spec.guest() instanceof Guest.Image && spec.inspection().isNone() && spec.devices().stream().allMatch(Launcher::suitsStandby) ? standby : null; }
+        return spec.guest() instanceof Guest.Image
+                        && spec.inspection().isNone()
+                        && spec.devices().stream().allMatch(Launcher::suitsStandby)
+                ? standby
+                : null;
+    }
 
-/** Unlike a pool's worker, the standby runner has the environment of this process. */
-private static boolean suitsStandby(DeviceConfig device) {
-return PoolKey.isAnywhere(device) || device instanceof DiskConfig disk && disk.location().startsWith("/"); }
+    /** Unlike a pool's worker, the standby runner has the environment of this process. */
+    private static boolean suitsStandby(DeviceConfig device) {
+        return PoolKey.isAnywhere(device)
+                || device instanceof DiskConfig disk && disk.location().startsWith("/");
+    }
 
     private RunnerConnection connect(LaunchRequest request, Path log, boolean pristine) {
         DescriptorSocket worker = new PoolClient(home).offer(request, pristine);

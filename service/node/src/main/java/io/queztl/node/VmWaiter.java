@@ -13,10 +13,10 @@ import org.jspecify.annotations.Nullable;
 final class VmWaiter {
     private static final int POLL_MILLIS = 20;
 
-/** For so many polls the lock is tested in between: they are a large part of a short run. */
-private static final int EAGER_POLLS = 50;
+    /** For so many polls the lock is tested in between: they are a large part of a short run. */
+    private static final int EAGER_POLLS = 50;
 
-private static final int EAGER_MILLIS = 4;
+    private static final int EAGER_MILLIS = 4;
     private static final int MOST_REMEMBERED = 10_000;
 
     /** The last exits of the VMs that this node removed, by id, oldest first; guarded by this. */
@@ -65,7 +65,14 @@ private static final int EAGER_MILLIS = 4;
             if (run != null && run.number() > after && run.ended() != null) {
                 seen = exit(run);
                 if (!running) {
-                    return seen; } } if (running && polls < EAGER_POLLS) { pauseWhileRunning(vm); } else { TimeUnit.MILLISECONDS.sleep(POLL_MILLIS); }
+                    return seen;
+                }
+            }
+            if (running && polls < EAGER_POLLS) {
+                pauseWhileRunning(vm);
+            } else {
+                TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
+            }
         }
         watch.running();
         watch.requireNotLeft();
@@ -73,11 +80,14 @@ private static final int EAGER_MILLIS = 4;
     }
 
     private static void pauseWhileRunning(StoredVm vm) throws InterruptedException {
-int waited = 0;
-do { TimeUnit.MILLISECONDS.sleep(EAGER_MILLIS); waited += EAGER_MILLIS; } while (waited < POLL_MILLIS && vm.running());
-}
+        int waited = 0;
+        do {
+            TimeUnit.MILLISECONDS.sleep(EAGER_MILLIS);
+            waited += EAGER_MILLIS;
+        } while (waited < POLL_MILLIS && vm.running());
+    }
 
-private synchronized VmExit afterRemoval(StoredVm vm, VmExit otherwise) {
+    private synchronized VmExit afterRemoval(StoredVm vm, VmExit otherwise) {
         return removed.getOrDefault(vm.id(), otherwise);
     }
 }

@@ -1,6 +1,5 @@
 package io.queztl.runner;
 
-import io.queztl.vmm.config.DiskConfig;
 import io.queztl.api.control.ControlServer;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.HealthCheck;
@@ -48,6 +47,7 @@ import io.queztl.vmm.builder.Display;
 import io.queztl.vmm.builder.Outcome;
 import io.queztl.vmm.builder.VirtualMachine;
 import io.queztl.vmm.config.AgentConfig;
+import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.DisplayConfig;
 import io.queztl.vmm.config.GpuConfig;
 import io.queztl.vmm.config.ShareConfig;
@@ -234,7 +234,8 @@ final class GuestRun {
     /** Connects the streams and the control socket. */
     private void attach(@Nullable HealthProbes probes) {
         if (context.lock() instanceof VmLock lock) {
-            built.status().onOutOfMemory(lock::outOfMemory); built.status().whenEnded(() -> skipShutdown(lock));
+            built.status().onOutOfMemory(lock::outOfMemory);
+            built.status().whenEnded(() -> skipShutdown(lock));
         }
         streams.start(spec.guest().commanded(), built.status());
         GuestEndpoints endpoints = new GuestEndpoints(vm, built.status());
@@ -248,11 +249,17 @@ final class GuestRun {
     }
 
     /** A guest need not write to a disk that is about to be deleted. */
-private void skipShutdown(VmLock lock) {
-if (spec.guest() instanceof Guest.Image && spec.devices(DiskConfig.class).isEmpty() && built.config().devices(ShareConfig.class).stream().noneMatch(ShareConfig::writable) && lock.vm().isDisposable()) { vm.switchOff(); }
-}
+    private void skipShutdown(VmLock lock) {
+        if (spec.guest() instanceof Guest.Image
+                && spec.devices(DiskConfig.class).isEmpty()
+                && built.config().devices(ShareConfig.class).stream()
+                        .noneMatch(ShareConfig::writable)
+                && lock.vm().isDisposable()) {
+            vm.switchOff();
+        }
+    }
 
-/** Reports a command that failed to start, and lets the boot cache finish writing. */
+    /** Reports a command that failed to start, and lets the boot cache finish writing. */
     void finish(Ending ending, int status) throws InterruptedException {
         // A reset is a reboot, unless the guest had a command to finish.
         boolean rebooted = ending.outcome() instanceof Outcome.Reset && !ending.commanded();

@@ -76,7 +76,12 @@ public final class RunnerMain {
             VmRunner.prepare();
             String standby = System.getProperty(QueztlProgram.STANDBY);
             if (standby != null) {
-                if (standby.equals(QueztlProgram.Standby.START.name())) { WarmUp.forStart(home, System.in); } else { IncomingMigration.warmUp(); WarmUp.untilInput(home, System.in); }
+                if (standby.equals(QueztlProgram.Standby.START.name())) {
+                    WarmUp.forStart(home, System.in);
+                } else {
+                    IncomingMigration.warmUp();
+                    WarmUp.untilInput(home, System.in);
+                }
             }
             request = LaunchJson.readRequest(System.in.readNBytes(MAX_REQUEST_BYTES), home);
             if (request.log() == null) {

@@ -1,6 +1,5 @@
 package io.queztl.runner;
 
-import java.io.ByteArrayOutputStream;
 import io.queztl.api.spec.AcceleratorChoice;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
@@ -13,6 +12,7 @@ import io.queztl.runner.cpu.AcceleratorPolicy;
 import io.queztl.runner.cpu.HostKvm;
 import io.queztl.store.pool.PoolKey;
 import io.queztl.vmm.config.VmException;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.time.Duration;
@@ -39,18 +39,23 @@ final class WarmUp {
     }
 
     /** Like {@link #untilInput}, after a line with an earlier request, whose start is rehearsed. */
-static void forStart(Home home, InputStream in) throws IOException {
-ByteArrayOutputStream example = new ByteArrayOutputStream();
-for (int next; (next = in.read()) >= 0 && next != '\n'; ) { example.write(next); }
-if (in.available() == 0) { StartRehearsal.run(home, example.toByteArray(), !mayUseKvm(home, AcceleratorChoice.AUTO)); }
-untilInput(home, in);
-if (in.available() == 0) {
-// Otherwise the first collection would fall into the start.
-System.gc();
-}
-}
+    static void forStart(Home home, InputStream in) throws IOException {
+        ByteArrayOutputStream example = new ByteArrayOutputStream();
+        for (int next; (next = in.read()) >= 0 && next != '\n'; ) {
+            example.write(next);
+        }
+        if (in.available() == 0) {
+            StartRehearsal.run(
+                    home, example.toByteArray(), !mayUseKvm(home, AcceleratorChoice.AUTO));
+        }
+        untilInput(home, in);
+        if (in.available() == 0) {
+            // Otherwise the first collection would fall into the start.
+            System.gc();
+        }
+    }
 
-/** Warms up a runner whose source is waiting. */
+    /** Warms up a runner whose source is waiting. */
     static void briefly(Home home, VmSpec vm) {
         long end = System.nanoTime() + BRIEF.toNanos();
         while (System.nanoTime() - end < 0 && rehearse(home, vm.accelerator())) {

@@ -1,6 +1,5 @@
 package io.queztl.linux;
 
-import org.jspecify.annotations.Nullable;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.channels.FileChannel;
@@ -15,6 +14,7 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.FileAttribute;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Changes to files and folders that survive a power cut. When a method returns, its change is on
@@ -32,20 +32,31 @@ public final class DurableFiles {
     private static final int EINVAL = 22;
     private static final int EOPNOTSUPP = 95;
 
-    /** A folder that this thread will {@link #publish} or delete, so that nothing in it needs a sync. */
-private static final ThreadLocal<@Nullable Path> DRAFT = new ThreadLocal<>();
+    /**
+     * A folder that this thread will {@link #publish} or delete, so that nothing in it needs a
+     * sync.
+     */
+    private static final ThreadLocal<@Nullable Path> DRAFT = new ThreadLocal<>();
 
-private DurableFiles() {}
+    private DurableFiles() {}
 
-/** Ends {@link #draft}. */
-public interface Draft extends AutoCloseable { @Override void close(); }
+    /** Ends {@link #draft}. */
+    public interface Draft extends AutoCloseable {
+        @Override
+        void close();
+    }
 
-/** Omits this thread's syncs within a folder until the result is closed; {@link #publish} then syncs each file once. */
-public static Draft draft(Path folder) {
-Path outer = DRAFT.get();
-if (outer == null || !folder.startsWith(outer)) { DRAFT.set(folder); }
-return () -> DRAFT.set(outer);
-}
+    /**
+     * Omits this thread's syncs within a folder until the result is closed; {@link #publish} then
+     * syncs each file once.
+     */
+    public static Draft draft(Path folder) {
+        Path outer = DRAFT.get();
+        if (outer == null || !folder.startsWith(outer)) {
+            DRAFT.set(folder);
+        }
+        return () -> DRAFT.set(outer);
+    }
 
     /** Creates or replaces a file with UTF-8 text. Only its owner can read it. */
     public static void write(Path file, String text) throws IOException {
@@ -183,7 +194,10 @@ return () -> DRAFT.set(outer);
     }
 
     /** Syncs the content of a file, but not its name. */
-    public static void sync(Path file) throws IOException { if (DRAFT.get() instanceof Path draft && file.normalize().startsWith(draft)) { return; }
+    public static void sync(Path file) throws IOException {
+        if (DRAFT.get() instanceof Path draft && file.normalize().startsWith(draft)) {
+            return;
+        }
         // A pending interrupt would close the channel, and a thread that is ending has state to
         // save.
         boolean interrupted = Thread.interrupted();

@@ -125,7 +125,9 @@ final class AutoRemoval {
     /** Waits until a container has left the node, or any client has removed it. */
     void awaitAbsence(String id) throws InterruptedException {
         StoredVm vm = node.store().find(id);
-        for (int polls = 0; !awaitIfRemoved(id, vm); polls++) { pause(polls); }
+        for (int polls = 0; !awaitIfRemoved(id, vm); polls++) {
+            pause(polls);
+        }
     }
 
     /**
@@ -133,16 +135,19 @@ final class AutoRemoval {
      */
     boolean awaitIfRemoved(String id, @Nullable StoredVm vm) throws InterruptedException {
         boolean gone = isGone(vm);
-        for (int polls = 0; removing.contains(id); polls++) { pause(polls);
+        for (int polls = 0; removing.contains(id); polls++) {
+            pause(polls);
             gone = isGone(vm);
         }
         return gone;
     }
 
     /** Most removals take a few milliseconds. */
-private static void pause(int polls) throws InterruptedException { TimeUnit.MILLISECONDS.sleep(Math.min(1 + polls / 8, POLL_MILLIS)); }
+    private static void pause(int polls) throws InterruptedException {
+        TimeUnit.MILLISECONDS.sleep(Math.min(1 + polls / 8, POLL_MILLIS));
+    }
 
-private static boolean isGone(@Nullable StoredVm vm) {
+    private static boolean isGone(@Nullable StoredVm vm) {
         return vm == null || Files.notExists(vm.folder()) || vm.place().hidden();
     }
 }

@@ -105,9 +105,13 @@ record ContainerResources(JsonObject host) {
     }
 
     /** The size of the root disk, with the image's files. */
-long diskBytes(DefaultSize defaults, long imageBytes) throws DockerException { return Math.min(diskBytes(defaults) + (imageBytes + Ext4Growth.STEP - 1 & -Ext4Growth.STEP), Ext4Growth.MAX_BYTES); }
+    long diskBytes(DefaultSize defaults, long imageBytes) throws DockerException {
+        return Math.min(
+                diskBytes(defaults) + (imageBytes + Ext4Growth.STEP - 1 & -Ext4Growth.STEP),
+                Ext4Growth.MAX_BYTES);
+    }
 
-private long diskBytes(DefaultSize defaults) throws DockerException {
+    private long diskBytes(DefaultSize defaults) throws DockerException {
         long bytes = defaults.diskBytes();
         for (Map.Entry<String, String> option : host.strings("StorageOpt").entrySet()) {
             Matcher m = SIZE.matcher(option.getValue().toLowerCase(Locale.ROOT));

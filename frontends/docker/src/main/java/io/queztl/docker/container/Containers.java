@@ -23,7 +23,6 @@ import io.queztl.docker.network.Networks;
 import io.queztl.docker.volume.Volumes;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.oci.RootDisk;
-import io.queztl.images.disk.ImageFormat;
 import io.queztl.linux.Terminal;
 import io.queztl.node.LocalNode;
 import io.queztl.store.pool.Pool;
@@ -202,7 +201,10 @@ public final class Containers implements ImageUse {
      */
     Container create(String name, JsonObject body, Consumer<String> warnings)
             throws DockerException, IOException {
-        StoredImages.Stored image = images.get(body.text("Image")); long bytes = new ContainerResources(body.object("HostConfig")).diskBytes(DefaultSize.of(node.home()), image.image().bytes());
+        StoredImages.Stored image = images.get(body.text("Image"));
+        long bytes =
+                new ContainerResources(body.object("HostConfig"))
+                        .diskBytes(DefaultSize.of(node.home()), image.image().bytes());
         return create(
                 name,
                 image,
@@ -211,7 +213,8 @@ public final class Containers implements ImageUse {
                 warnings,
                 folder -> {
                     // The image may be deleted before the first start.
-                    Path disk = images.store().diskFor(image.image(), bytes); RootDisk.ofVm(disk, RootDisk.formatOf(disk), folder);
+                    Path disk = images.store().diskFor(image.image(), bytes);
+                    RootDisk.ofVm(disk, RootDisk.formatOf(disk), folder);
                     ImageStore.copyMetadata(image.image(), folder);
                 });
     }
@@ -267,7 +270,10 @@ public final class Containers implements ImageUse {
                             draft -> {
                                 disk.create(draft.folder());
                                 OutputLog.begin(draft);
-                                new Container(draft, request.about(id), node.home()).save(); if (body.object("HostConfig").flag("AutoRemove")) { draft.markDisposable(); }
+                                new Container(draft, request.about(id), node.home()).save();
+                                if (body.object("HostConfig").flag("AutoRemove")) {
+                                    draft.markDisposable();
+                                }
                             });
         } finally {
             if (vm == null) {

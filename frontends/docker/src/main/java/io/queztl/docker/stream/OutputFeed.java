@@ -1,6 +1,5 @@
 package io.queztl.docker.stream;
 
-import java.util.Objects;
 import io.queztl.api.control.ExecFrames;
 import io.queztl.api.control.VmStream;
 import io.queztl.docker.cluster.Engine;
@@ -10,6 +9,7 @@ import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
 import java.time.Instant;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -104,7 +104,9 @@ public final class OutputFeed implements VmStream {
     }
 
     /** The end of the run ends the pause. */
-private void pause(int millis) throws InterruptedIOException { try { Objects.requireNonNull(watcher).join(millis);
+    private void pause(int millis) throws InterruptedIOException {
+        try {
+            Objects.requireNonNull(watcher).join(millis);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new InterruptedIOException("interrupted while waiting for output");

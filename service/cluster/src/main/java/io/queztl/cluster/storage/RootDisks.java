@@ -98,7 +98,9 @@ public final class RootDisks {
     private @Nullable Source source(VmSpec spec, Consumer<String> steps) throws IOException {
         CacheFolder cache = CacheFolder.of(cluster.home());
         if (spec.guest() instanceof Guest.Image guest && guest.persist() == null) {
-            ImageStore store = new ImageStore(cache, cluster.home(), steps); ImageStore.Image image = store.obtain(guest); return new Source(guest.image(), store.rawDisk(image), ImageMetadata.of(image));
+            ImageStore store = new ImageStore(cache, cluster.home(), steps);
+            ImageStore.Image image = store.obtain(guest);
+            return new Source(guest.image(), store.rawDisk(image), ImageMetadata.of(image));
         }
         if (spec.guest() instanceof Guest.Debian guest && guest.persist() == null) {
             DebianImage debian =

@@ -1,8 +1,8 @@
 package io.queztl.guests.oci;
 
-import io.queztl.images.disk.DiskImage;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.WorkFolder;
+import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.Images;
 import io.queztl.images.tree.FileTree;
@@ -115,11 +115,13 @@ public final class BuildDisks implements Closeable {
     public Disk of(ImageStore.Image image) throws IOException {
         String name = newName(".raw");
         if (DerivedDisk.is(image.disk())) {
-String overlay = newName(".qcow2");
-try (DiskImage source = DerivedDisk.open(image.diskConfig())) { DerivedDisk.write(source, folder.resolve(overlay), folder.resolve(name)); }
-return new Disk(List.of(overlay, name));
-}
-link(image.disk(), folder.resolve(name));
+            String overlay = newName(".qcow2");
+            try (DiskImage source = DerivedDisk.open(image.diskConfig())) {
+                DerivedDisk.write(source, folder.resolve(overlay), folder.resolve(name));
+            }
+            return new Disk(List.of(overlay, name));
+        }
+        link(image.disk(), folder.resolve(name));
         return new Disk(List.of(name));
     }
 

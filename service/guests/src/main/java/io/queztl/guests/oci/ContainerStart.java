@@ -70,7 +70,8 @@ public final class ContainerStart {
      * Like {@link #of}, for a guest whose agent receives the command and its environment from the
      * host later.
      */
-    public static RootInitramfs.Start later(ImageConfig config, String hostName, String before) { return start(hostName, config, before, List.of(), "-b $home/bin");
+    public static RootInitramfs.Start later(ImageConfig config, String hostName, String before) {
+        return start(hostName, config, before, List.of(), "-b $home/bin");
     }
 
     private static RootInitramfs.Start start(

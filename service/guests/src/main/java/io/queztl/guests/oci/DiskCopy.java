@@ -1,20 +1,20 @@
 package io.queztl.guests.oci;
 
-import io.queztl.images.disk.ImageFormat;
-import io.queztl.images.disk.Images;
-import java.nio.file.Path;
-import io.queztl.images.disk.ImageOptions;
-import java.util.Arrays;
 import io.queztl.images.disk.DiskImage;
+import io.queztl.images.disk.ImageFormat;
+import io.queztl.images.disk.ImageOptions;
+import io.queztl.images.disk.Images;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
+import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.function.IntConsumer;
 
 /** Copies a disk to a zero-filled one, skipping zeroes so that the target stays sparse. */
 public final class DiskCopy {
     private static final int CHUNK = 1 << 20;
     private static final int PIECE = 4096;
-private static final byte[] ZEROES = new byte[PIECE];
+    private static final byte[] ZEROES = new byte[PIECE];
 
     private DiskCopy() {}
 
@@ -62,9 +62,12 @@ private static final byte[] ZEROES = new byte[PIECE];
         }
     }
 
-/** Copies a disk to a new raw file. */
-static void toRaw(DiskImage source, Path raw) throws IOException {
-Images.createRaw(raw, source.size());
-try (DiskImage to = Images.open(raw, ImageFormat.RAW, ImageOptions.WRITABLE)) { copy(source, to, percent -> {}); to.flush(); }
-}
+    /** Copies a disk to a new raw file. */
+    static void toRaw(DiskImage source, Path raw) throws IOException {
+        Images.createRaw(raw, source.size());
+        try (DiskImage to = Images.open(raw, ImageFormat.RAW, ImageOptions.WRITABLE)) {
+            copy(source, to, percent -> {});
+            to.flush();
+        }
+    }
 }

@@ -1,10 +1,10 @@
 package io.queztl.guests.oci;
 
-import io.queztl.images.ext4.Ext4Survey;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
 import io.queztl.images.ext4.Ext4Reader;
+import io.queztl.images.ext4.Ext4Survey;
 import io.queztl.images.partition.DiskSlice;
 import io.queztl.images.tree.FileNode;
 import io.queztl.vmm.config.DiskConfig;
@@ -112,12 +112,19 @@ public final class DiskFolder implements Closeable {
     }
 
     /** Like {@link #visit}, without the contents of the folders that have these inode numbers. */
-void visitExcept(Set<Long> skipped, Ext4Reader.Visitor visitor) throws IOException { files.visitExcept(skipped::contains, visitor); }
+    void visitExcept(Set<Long> skipped, Ext4Reader.Visitor visitor) throws IOException {
+        files.visitExcept(skipped::contains, visitor);
+    }
 
-/** Measures the files, and compares their inodes with those of an earlier state, if one is given. */
-Ext4Survey survey(@Nullable DiskFolder earlier) throws IOException { return new Ext4Survey(files, earlier == null ? null : earlier.files); }
+    /**
+     * Measures the files, and compares their inodes with those of an earlier state, if one is
+     * given.
+     */
+    Ext4Survey survey(@Nullable DiskFolder earlier) throws IOException {
+        return new Ext4Survey(files, earlier == null ? null : earlier.files);
+    }
 
-/** Ends a traversal after the first file. */
+    /** Ends a traversal after the first file. */
     private static final class StopTraversal extends IOException {
         private static final long serialVersionUID = 1L;
     }

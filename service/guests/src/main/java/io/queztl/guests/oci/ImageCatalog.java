@@ -196,7 +196,8 @@ final class ImageCatalog {
     private void sweepCache() throws IOException {
         pulled.sweep();
         // Cached boot snapshots may hold hard links to a deleted disk.
-        new WarmStore(cache).shrink(); }
+        new WarmStore(cache).shrink();
+    }
 
     /** Gives one folder what the other has of an image. */
     private static void copy(ImageFolder from, ImageFolder to, String digest) throws IOException {

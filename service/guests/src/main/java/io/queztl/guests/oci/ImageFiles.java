@@ -1,6 +1,5 @@
 package io.queztl.guests.oci;
 
-import org.jspecify.annotations.Nullable;
 import io.queztl.api.spec.ImageConfig;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.linux.DurableFiles;
@@ -13,6 +12,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Properties;
+import org.jspecify.annotations.Nullable;
 
 /** The files in the folder of one image ({@code docs/formats/image-store.md}). */
 final class ImageFiles {
@@ -24,9 +24,9 @@ final class ImageFiles {
     static final String DISK_BYTES = "diskBytes";
 
     /** The key for the length of the base of a {@link DerivedDisk}; other images lack it. */
-static final String BASE_BYTES = "baseBytes";
+    static final String BASE_BYTES = "baseBytes";
 
-private ImageFiles() {}
+    private ImageFiles() {}
 
     /**
      * Reads an image.
@@ -47,10 +47,15 @@ private ImageFiles() {}
             file = CONFIG;
             ImageConfig config = ImageConfig.parse(Files.readAllBytes(home.resolve(CONFIG)));
             boolean derived = facts.containsKey(BASE_BYTES);
-if (derived && withDisk) { file = DerivedDisk.BASE; checkDisk(home.resolve(file), facts.getProperty(BASE_BYTES)); }
-file = derived ? DerivedDisk.OVERLAY : DISK;
-Path disk = home.resolve(file);
-if (withDisk) { checkDisk(disk, facts.getProperty(DISK_BYTES)); }
+            if (derived && withDisk) {
+                file = DerivedDisk.BASE;
+                checkDisk(home.resolve(file), facts.getProperty(BASE_BYTES));
+            }
+            file = derived ? DerivedDisk.OVERLAY : DISK;
+            Path disk = home.resolve(file);
+            if (withDisk) {
+                checkDisk(disk, facts.getProperty(DISK_BYTES));
+            }
             return new ImageStore.Image(reference, digest, disk, config, account, bytes);
         } catch (NoSuchFileException e) {
             throw new IOException(file + " is missing", e);
@@ -75,7 +80,8 @@ if (withDisk) { checkDisk(disk, facts.getProperty(DISK_BYTES)); }
                 facts.getProperty("home", "/"));
     }
 
-    private static void checkDisk(Path disk, @Nullable String expected) throws IOException { long length = Files.size(disk);
+    private static void checkDisk(Path disk, @Nullable String expected) throws IOException {
+        long length = Files.size(disk);
         if (length == 0
                 || !Files.isRegularFile(disk)
                 || expected != null && !expected.equals(Long.toString(length))) {
@@ -112,7 +118,9 @@ if (withDisk) { checkDisk(disk, facts.getProperty(DISK_BYTES)); }
                 Path target = to.resolve(file.getFileName());
                 if (file.toString().endsWith(ImageBlobs.LAYER_SUFFIX)) {
                     ImageBlobs.share(file, target);
-                } else if (DerivedDisk.is(file)) { BuildDisks.link(file, target); } else if (!file.endsWith(DISK) && !file.endsWith(DerivedDisk.BASE)) {
+                } else if (DerivedDisk.is(file)) {
+                    BuildDisks.link(file, target);
+                } else if (!file.endsWith(DISK) && !file.endsWith(DerivedDisk.BASE)) {
                     Files.copy(file, target);
                 } else if (Files.size(file) > 0) {
                     RootDisk.link(file, target);

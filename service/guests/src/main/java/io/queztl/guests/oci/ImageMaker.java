@@ -293,8 +293,11 @@ final class ImageMaker {
         facts.setProperty("home", account.home());
         facts.setProperty("bytes", "" + bytes);
         Path disk = target.resolveSibling(ImageFiles.DISK);
-Path base = target.resolveSibling(DerivedDisk.BASE);
-if (Files.exists(base)) { facts.setProperty(ImageFiles.BASE_BYTES, "" + Files.size(base)); disk = target.resolveSibling(DerivedDisk.OVERLAY); }
+        Path base = target.resolveSibling(DerivedDisk.BASE);
+        if (Files.exists(base)) {
+            facts.setProperty(ImageFiles.BASE_BYTES, "" + Files.size(base));
+            disk = target.resolveSibling(DerivedDisk.OVERLAY);
+        }
         if (Files.exists(disk)) {
             facts.setProperty(ImageFiles.DISK_BYTES, "" + Files.size(disk));
         }

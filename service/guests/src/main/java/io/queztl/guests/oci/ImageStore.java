@@ -1,6 +1,5 @@
 package io.queztl.guests.oci;
 
-import java.util.Arrays;
 import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.ImageConfig;
@@ -17,8 +16,6 @@ import io.queztl.guests.registry.RegistryLogin;
 import io.queztl.guests.registry.RetryPolicy;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageFormat;
-import io.queztl.images.disk.ImageOptions;
-import io.queztl.images.disk.Images;
 import io.queztl.linux.DurableFiles;
 import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
@@ -26,6 +23,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -49,9 +47,9 @@ public final class ImageStore {
     private static final String INDEX = "index";
 
     /** An image with no more content gets a disk of its own in a moment. */
-private static final long SMALL_BYTES = 32 << 20;
+    private static final long SMALL_BYTES = 32 << 20;
 
-/** A minimal configuration. */
+    /** A minimal configuration. */
     private static final String PLAIN = "{\"os\":\"linux\",\"architecture\":\"amd64\"}";
 
     /**
@@ -73,7 +71,9 @@ private static final long SMALL_BYTES = 32 << 20;
             long bytes) {
         /** Returns the configuration for reading its disk. */
         public DiskConfig diskConfig() {
-            boolean overlay = DerivedDisk.is(disk); return new DiskConfig(disk.toString(), RootDisk.formatOf(disk), true, "", false, overlay, false);
+            boolean overlay = DerivedDisk.is(disk);
+            return new DiskConfig(
+                    disk.toString(), RootDisk.formatOf(disk), true, "", false, overlay, false);
         }
     }
 
@@ -243,11 +243,18 @@ private static final long SMALL_BYTES = 32 << 20;
     private static Path copy(Path from, Path folder, String... files) throws IOException {
         Path copy = DurableFiles.createFolders(folder.resolve(OF_VM));
         for (String file : files) {
-            update(copy.resolve(file), Files.readAllBytes(from.resolve(file))); } return copy; }
+            update(copy.resolve(file), Files.readAllBytes(from.resolve(file)));
+        }
+        return copy;
+    }
 
-private static void update(Path file, byte[] content) throws IOException {
-if (file.toFile().length() != content.length || !Files.isRegularFile(file) || !Arrays.equals(Files.readAllBytes(file), content)) { DurableFiles.write(file, content); }
-}
+    private static void update(Path file, byte[] content) throws IOException {
+        if (file.toFile().length() != content.length
+                || !Files.isRegularFile(file)
+                || !Arrays.equals(Files.readAllBytes(file), content)) {
+            DurableFiles.write(file, content);
+        }
+    }
 
     /** Writes minimal image metadata for a VM whose disk does not come from an image. */
     public static void writeDefaultMetadata(Path folder) throws IOException {
@@ -449,47 +456,78 @@ if (file.toFile().length() != content.length || !Files.isRegularFile(file) || !A
         long bytes;
         try (DiskFolder files = DiskFolder.open(disk)) {
             account = Account.ofImage(ImageConfig.parse(document).user(), files::read);
-            bytes = files.survey(null).bytes(); }
-try (DiskImage source = DerivedDisk.open(disk)) {
-Path raw = work.resolve(ImageFiles.DISK);
-boolean enlarged = source.size() > ImageMaker.diskBytes(bytes);
-if (disk.format() == ImageFormat.RAW) { RootDisk.link(Path.of(disk.location()), raw); }
-else if (bytes > SMALL_BYTES) { DerivedDisk.write(source, work.resolve(DerivedDisk.OVERLAY), work.resolve(DerivedDisk.BASE)); }
-else if (enlarged) { unpack(blobs, work); return; }
-else { DiskCopy.toRaw(source, raw); }
-}
-Files.write(work.resolve(CONFIG), document);
+            bytes = files.survey(null).bytes();
+        }
+        try (DiskImage source = DerivedDisk.open(disk)) {
+            Path raw = work.resolve(ImageFiles.DISK);
+            boolean enlarged = source.size() > ImageMaker.diskBytes(bytes);
+            if (disk.format() == ImageFormat.RAW) {
+                RootDisk.link(Path.of(disk.location()), raw);
+            } else if (bytes > SMALL_BYTES) {
+                DerivedDisk.write(
+                        source, work.resolve(DerivedDisk.OVERLAY), work.resolve(DerivedDisk.BASE));
+            } else if (enlarged) {
+                unpack(blobs, work);
+                return;
+            } else {
+                DiskCopy.toRaw(source, raw);
+            }
+        }
+        Files.write(work.resolve(CONFIG), document);
         ImageMaker.storeFacts(account, bytes, work.resolve(FACTS));
         blobs.writeTo(work);
     }
 
     private void unpack(ImageBlobs blobs, Path work) throws IOException {
-ImageMaker.unpack(blobs, blobs.layers().stream().map(layer -> layer.blob().file()).toList(), work, progress);
-}
+        ImageMaker.unpack(
+                blobs,
+                blobs.layers().stream().map(layer -> layer.blob().file()).toList(),
+                work,
+                progress);
+    }
 
-/** Returns a disk of an image that a VM can have with this size. */
-public Path diskFor(Image image, long bytes) {
-return guarded(image.reference(), () -> !DerivedDisk.is(image.disk()) || DerivedDisk.fits(image, bytes) ? image.disk() : rawDisk(image));
-}
+    /** Returns a disk of an image that a VM can have with this size. */
+    public Path diskFor(Image image, long bytes) {
+        return guarded(
+                image.reference(),
+                () ->
+                        !DerivedDisk.is(image.disk()) || DerivedDisk.fits(image, bytes)
+                                ? image.disk()
+                                : rawDisk(image));
+    }
 
-/** Returns an image's files on a raw disk of the usual size, which the first call may have to unpack. */
-public Path rawDisk(Image image) {
-Path raw = image.disk().resolveSibling(ImageFiles.DISK);
-return !DerivedDisk.is(image.disk()) || Files.exists(raw) ? raw : guarded(image.reference(), () -> catalog.locked(() -> addRawDisk(image, raw)));
-}
+    /**
+     * Returns an image's files on a raw disk of the usual size, which the first call may have to
+     * unpack.
+     */
+    public Path rawDisk(Image image) {
+        Path raw = image.disk().resolveSibling(ImageFiles.DISK);
+        return !DerivedDisk.is(image.disk()) || Files.exists(raw)
+                ? raw
+                : guarded(image.reference(), () -> catalog.locked(() -> addRawDisk(image, raw)));
+    }
 
-private Path addRawDisk(Image image, Path raw) throws IOException {
-if (Files.exists(raw)) { return raw; }
-// The store's next change deletes what a killed process leaves.
-Path work = Files.createTempDirectory(raw.resolveSibling("..").normalize(), ImageFolder.NEW);
-try (DiskImage source = DerivedDisk.open(image.diskConfig())) {
-if (blobs(image) instanceof ImageBlobs blobs) { unpack(blobs, work); } else { DiskCopy.toRaw(source, work.resolve(ImageFiles.DISK)); }
-DurableFiles.publish(work.resolve(ImageFiles.DISK), raw);
-return raw;
-} finally { CacheFolder.delete(work); }
-}
+    private Path addRawDisk(Image image, Path raw) throws IOException {
+        if (Files.exists(raw)) {
+            return raw;
+        }
+        // The store's next change deletes what a killed process leaves.
+        Path work =
+                Files.createTempDirectory(raw.resolveSibling("..").normalize(), ImageFolder.NEW);
+        try (DiskImage source = DerivedDisk.open(image.diskConfig())) {
+            if (blobs(image) instanceof ImageBlobs blobs) {
+                unpack(blobs, work);
+            } else {
+                DiskCopy.toRaw(source, work.resolve(ImageFiles.DISK));
+            }
+            DurableFiles.publish(work.resolve(ImageFiles.DISK), raw);
+            return raw;
+        } finally {
+            CacheFolder.delete(work);
+        }
+    }
 
-private <T> T changed(ImageReference reference, Work<T> change) {
+    private <T> T changed(ImageReference reference, Work<T> change) {
         return guarded(reference.toString(), () -> catalog.locked(change::run));
     }
 

@@ -1,8 +1,8 @@
 package io.queztl.guests.oci;
 
-import io.queztl.images.ext4.Ext4Survey;
 import io.queztl.api.spec.Digest;
 import io.queztl.images.ext4.Ext4Reader;
+import io.queztl.images.ext4.Ext4Survey;
 import io.queztl.images.tree.FileNode;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -29,7 +29,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A first pass finds the changed inodes, and a second writes all their names with the folders
  * above them. So the target of a hard link is always in the same layer, which engines on overlayfs
- * need. Unless an inode is untouched, contents are compared too, because a file can change and keep its size and time.
+ * need. Unless an inode is untouched, contents are compared too, because a file can change and keep
+ * its size and time.
  */
 final class LayerDiff {
     private static final String WHITEOUT = ".wh.";
@@ -42,10 +43,10 @@ final class LayerDiff {
     private final DiskFolder after;
     private final Set<String> ignored;
     private final Ext4Survey survey;
-private final Set<Long> changed = new HashSet<>();
+    private final Set<Long> changed = new HashSet<>();
 
-/** The folders in which nothing has changed. */
-private final Set<Long> skipped = new HashSet<>();
+    /** The folders in which nothing has changed. */
+    private final Set<Long> skipped = new HashSet<>();
 
     /** The deleted names, by the inode of their folder. */
     private final Map<Long, List<String>> deleted = new HashMap<>();
@@ -73,7 +74,9 @@ private final Set<Long> skipped = new HashSet<>();
      * @param before null for a layer with all files
      * @param ignored absolute paths whose changes are left out
      */
-    LayerDiff(@Nullable DiskFolder before, DiskFolder after, Set<String> ignored) throws IOException { survey = after.survey(before);
+    LayerDiff(@Nullable DiskFolder before, DiskFolder after, Set<String> ignored)
+            throws IOException {
+        survey = after.survey(before);
         this.before = before;
         this.after = after;
         this.ignored = ignored;
@@ -84,11 +87,13 @@ private final Set<Long> skipped = new HashSet<>();
         compare("", list(before, "", DiskFolder.ROOT), DiskFolder.ROOT);
         try (TarArchiveOutputStream tar = DiskFolder.archive(out)) {
             writeWhiteouts("", DiskFolder.ROOT, tar);
-            after.visitExcept(skipped, (path, file, inode, content) -> {
-                if (!path.isEmpty() && belongs(path, file)) {
-                    visit(new Entry(path, file, inode, content), tar);
-                }
-            });
+            after.visitExcept(
+                    skipped,
+                    (path, file, inode, content) -> {
+                        if (!path.isEmpty() && belongs(path, file)) {
+                            visit(new Entry(path, file, inode, content), tar);
+                        }
+                    });
         }
         return bytes;
     }
@@ -130,7 +135,12 @@ private final Set<Long> skipped = new HashSet<>();
             if (was == null || !isSame(was, now)) {
                 changed.add(now.inode);
             }
-            if (now.isFolder() && was != null && was.inode == now.inode && survey.isUnchangedTree(now.inode)) { skipped.add(now.inode); } else if (now.isFolder()) {
+            if (now.isFolder()
+                    && was != null
+                    && was.inode == now.inode
+                    && survey.isUnchangedTree(now.inode)) {
+                skipped.add(now.inode);
+            } else if (now.isFolder()) {
                 String below = now.path + "/";
                 compare(
                         below,
@@ -158,7 +168,9 @@ private final Set<Long> skipped = new HashSet<>();
         if (paired != null) {
             return paired == was.inode;
         }
-        return pairedOldInodes.add(was.inode) && (was.inode == now.inode && survey.isUnchanged(now.inode) || Arrays.equals(fingerprint(was), fingerprint(now)));
+        return pairedOldInodes.add(was.inode)
+                && (was.inode == now.inode && survey.isUnchanged(now.inode)
+                        || Arrays.equals(fingerprint(was), fingerprint(now)));
     }
 
     private static byte[] fingerprint(Entry entry) throws IOException {

@@ -43,8 +43,10 @@ public final class RootDisk {
 
     private RootDisk() {}
 
-/** Returns the format of the disk of an image or a distribution. */
-public static ImageFormat formatOf(Path image) { return DerivedDisk.is(image) ? ImageFormat.QCOW2 : ImageFormat.RAW; }
+    /** Returns the format of the disk of an image or a distribution. */
+    public static ImageFormat formatOf(Path image) {
+        return DerivedDisk.is(image) ? ImageFormat.QCOW2 : ImageFormat.RAW;
+    }
 
     /**
      * Creates a temporary overlay on an image.
@@ -78,8 +80,10 @@ public static ImageFormat formatOf(Path image) { return DerivedDisk.is(image) ? 
             if (!Files.exists(file)) {
                 Files.deleteIfExists(base);
                 link(DerivedDisk.base(image), base);
-Files.deleteIfExists(folder.resolve(DerivedDisk.OVERLAY));
-if (DerivedDisk.is(image)) { BuildDisks.link(image, folder.resolve(DerivedDisk.OVERLAY)); }
+                Files.deleteIfExists(folder.resolve(DerivedDisk.OVERLAY));
+                if (DerivedDisk.is(image)) {
+                    BuildDisks.link(image, folder.resolve(DerivedDisk.OVERLAY));
+                }
                 Path part = folder.resolve(".root");
                 Files.deleteIfExists(part);
                 if (written == null && !DerivedDisk.is(image)) {
@@ -128,15 +132,22 @@ if (DerivedDisk.is(image)) { BuildDisks.link(image, folder.resolve(DerivedDisk.O
 
     /** Whether two disks of {@link #ofVm} have the same image, or the second does not exist yet. */
     public static boolean sameImage(Path folder, Path other) throws IOException {
-        return Files.exists(image(other)) ? Files.isSameFile(image(folder), image(other)) : !hasDisk(other);
+        return Files.exists(image(other))
+                ? Files.isSameFile(image(folder), image(other))
+                : !hasDisk(other);
     }
 
     /** Whether a disk of {@link #ofVm} is based on this image, even if the image was renamed. */
     public static boolean isOf(Path image, Path folder) throws IOException {
-        Path own = image(folder); return Files.exists(own) && Files.exists(image) && Files.isSameFile(own, image); }
+        Path own = image(folder);
+        return Files.exists(own) && Files.exists(image) && Files.isSameFile(own, image);
+    }
 
-/** A VM's link to the disk of its image. */
-private static Path image(Path folder) { Path overlay = folder.resolve(DerivedDisk.OVERLAY); return Files.exists(overlay) ? overlay : folder.resolve(BASE); }
+    /** A VM's link to the disk of its image. */
+    private static Path image(Path folder) {
+        Path overlay = folder.resolve(DerivedDisk.OVERLAY);
+        return Files.exists(overlay) ? overlay : folder.resolve(BASE);
+    }
 
     /**
      * Replaces a VM's unwritten disk by a hard link to the disk of another VM, which may have it
@@ -146,7 +157,10 @@ private static Path image(Path folder) { Path overlay = folder.resolve(DerivedDi
      */
     public static void share(Path from, Path to) throws IOException {
         if (!Files.exists(to.resolve(BASE))) {
-            Files.createLink(to.resolve(BASE), from.resolve(BASE)); if (DerivedDisk.is(image(from))) { Files.createLink(to.resolve(DerivedDisk.OVERLAY), image(from)); }
+            Files.createLink(to.resolve(BASE), from.resolve(BASE));
+            if (DerivedDisk.is(image(from))) {
+                Files.createLink(to.resolve(DerivedDisk.OVERLAY), image(from));
+            }
         }
         Path part = to.resolve(".root");
         Files.deleteIfExists(part);
@@ -204,10 +218,16 @@ private static Path image(Path folder) { Path overlay = folder.resolve(DerivedDi
     }
 
     /** Returns the image that the disk of {@link #ofVm} began as. */
-public static DiskConfig first(Path folder) { Path image = image(folder); return new DiskConfig(image.toString(), formatOf(image), true, "", false, DerivedDisk.is(image), false); }
+    public static DiskConfig first(Path folder) {
+        Path image = image(folder);
+        return new DiskConfig(
+                image.toString(), formatOf(image), true, "", false, DerivedDisk.is(image), false);
+    }
 
-/** Returns the raw backing file of the disk that {@link #ofVm} created. */
-public static Path backing(Path folder) { return folder.resolve(BASE); }
+    /** Returns the raw backing file of the disk that {@link #ofVm} created. */
+    public static Path backing(Path folder) {
+        return folder.resolve(BASE);
+    }
 
     /** Hard-links an image, so that it survives the image's deletion or replacement. */
     static void link(Path image, Path name) throws IOException {
@@ -217,7 +237,9 @@ public static Path backing(Path folder) { return folder.resolve(BASE); }
             throw e;
         } catch (UnsupportedOperationException | FileSystemException e) {
             // On another file system, make a sparse copy.
-            try (DiskImage from = Images.open(image, ImageFormat.RAW, ImageOptions.READ_ONLY)) { DiskCopy.toRaw(from, name); }
+            try (DiskImage from = Images.open(image, ImageFormat.RAW, ImageOptions.READ_ONLY)) {
+                DiskCopy.toRaw(from, name);
+            }
         }
     }
 

@@ -17,7 +17,7 @@ class ContainerStartTest {
         String document = "{\"config\":{\"StopSignal\":\"%s\"}}".formatted(signal);
         ImageConfig config =
                 ImageOverrides.NONE.applyTo(ImageConfig.parse(document.getBytes(UTF_8)));
-        assertThat(ContainerStart.later(config, "box").command())
+        assertThat(ContainerStart.later(config, "box", "").command())
                 .contains("\nSTOP_SIGNAL=" + number + "\n");
     }
 }

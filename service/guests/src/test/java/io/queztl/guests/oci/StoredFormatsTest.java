@@ -29,8 +29,9 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * What users have stored opens: {@code stored-1.zip} has an image and a kept disk as commit c127351
- * wrote them (docs/formats), and {@code stored-layers-1.zip} a built image with its layers. Entries
- * are {@code PATH@SIZE@OFFSET}, a piece of a file each, for most of the disks is holes.
+ * wrote them (docs/formats), and {@code stored-layers-1.zip} a built image with its layers; {@code
+ * stored-derived-1.zip} has one with a {@link DerivedDisk}. Entries are {@code PATH@SIZE@OFFSET}, a
+ * piece of a file each, for most of the disks is holes.
  */
 class StoredFormatsTest {
     private static final String KEPT = "stored by version 1\n";
@@ -102,6 +103,21 @@ class StoredFormatsTest {
         assertThat(blobs.manifest().digest()).startsWith("sha256:ade08d72d8fe");
         assertThat(blobs.layers()).extracting(Layer::bytes).containsExactly(20L, 20L);
         assertThat(blobs.all()).allMatch(Blob::isIntact);
+    }
+
+    @Test
+    void derivedImage_opens_andGivesARawDisk() throws IOException {
+        unpack("stored-derived-1.zip");
+        ImageStore store = new ImageStore(new CacheFolder(folder), new Home(Map.of()), line -> {});
+        ImageStore.Image image = store.stored(ImageReference.parse("derived:1"));
+        try (DiskImage overlay = DerivedDisk.open(image.diskConfig());
+                DiskImage raw =
+                        Images.open(
+                                store.rawDisk(image), ImageFormat.RAW, ImageOptions.READ_ONLY)) {
+            assertThat(overlay.format()).isEqualTo(ImageFormat.QCOW2);
+            assertKept(overlay);
+            assertKept(raw);
+        }
     }
 
     @Test

@@ -1,12 +1,12 @@
 package io.queztl.node.process;
 
-import java.io.OutputStream;
 import io.queztl.base.DebugLog;
 import io.queztl.base.files.FileIdentity;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.QueztlProgram;
 import java.io.File;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -23,16 +23,16 @@ public final class StandbyRunner implements AutoCloseable {
     private static final Duration BUSY_LIMIT = Duration.ofSeconds(15);
 
     /** A longer example could fill the pipe, and so block its sender. */
-private static final int MAX_EXAMPLE_BYTES = 32 << 10;
+    private static final int MAX_EXAMPLE_BYTES = 32 << 10;
 
-private final Home home;
+    private final Home home;
     private final QueztlProgram.Standby purpose;
 
     // guarded by this
     private @Nullable Process process;
     private String program = "";
     private byte[] example = {};
-private long expires;
+    private long expires;
     private boolean awaitingIdleCpu;
     private boolean closed;
 
@@ -57,17 +57,27 @@ private long expires;
                             .start();
             process = started;
             Thread.startVirtualThread(() -> expire(started));
-if (purpose == QueztlProgram.Standby.START) { OutputStream in = started.getOutputStream(); in.write(example); in.write('\n'); in.flush(); }
+            if (purpose == QueztlProgram.Standby.START) {
+                OutputStream in = started.getOutputStream();
+                in.write(example);
+                in.write('\n');
+                in.flush();
+            }
         } catch (IOException e) {
             // The next VM gets a runner of its own, whose start reports why that fails.
             DebugLog.ended(StandbyRunner.class, "the start of a standby runner", e);
         }
     }
 
-    /** Returns at once, and calls {@link #prepare} when a CPU is idle, or after some seconds.
- *
- * @param request a launch request like the next one, for the runner to rehearse
- */ public synchronized void prepareWhenIdle(byte[] request) { if (request.length <= MAX_EXAMPLE_BYTES) { example = request; }
+    /**
+     * Returns at once, and calls {@link #prepare} when a CPU is idle, or after some seconds.
+     *
+     * @param request a launch request like the next one, for the runner to rehearse
+     */
+    public synchronized void prepareWhenIdle(byte[] request) {
+        if (request.length <= MAX_EXAMPLE_BYTES) {
+            example = request;
+        }
         if (!awaitingIdleCpu) {
             awaitingIdleCpu = true;
             Thread.startVirtualThread(this::awaitIdleCpu);

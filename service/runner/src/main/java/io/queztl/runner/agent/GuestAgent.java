@@ -107,7 +107,10 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
      */
     public void await(int seconds, int most) throws ControlException, InterruptedException {
         long begin = System.nanoTime();
-        if (isReady()) { return; } long delay = HostDelay.nanos();
+        if (isReady()) {
+            return;
+        }
+        long delay = HostDelay.nanos();
         long timeout = TimeUnit.SECONDS.toNanos(longBoot && link.isEarly() ? most : seconds);
         while (!isReady()) {
             long waited = System.nanoTime() - begin;

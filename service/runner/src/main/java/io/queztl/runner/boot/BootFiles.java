@@ -160,10 +160,12 @@ public final class BootFiles implements AutoCloseable {
         return config;
     }
 
-    /** Prepares an image's guest that boots up to its {@link DeferredEntrypoint}.
- *
- * @param mounts whether it mounts its shares before that
- */ public VmConfig configUpToEntrypoint(boolean mounts) throws IOException {
+    /**
+     * Prepares an image's guest that boots up to its {@link DeferredEntrypoint}.
+     *
+     * @param mounts whether it mounts its shares before that
+     */
+    public VmConfig configUpToEntrypoint(boolean mounts) throws IOException {
         configWithoutFiles();
         return image((Guest.Image) spec.guest(), true, mounts);
     }

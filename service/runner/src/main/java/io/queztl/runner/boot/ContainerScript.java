@@ -89,8 +89,12 @@ final class ContainerScript {
 
     private ContainerScript() {}
 
-/** Returns the lines that limit the root disk, which a guest runs before it is cached. */
-static String diskLimit(VmSpec.Maximum maximum) { return maximum.elastic() instanceof VmSpec.Elastic elastic && elastic.diskBytes() > 0 ? DISK_LIMIT.formatted(elastic.diskBytes() >> 12) : ""; }
+    /** Returns the lines that limit the root disk, which a guest runs before it is cached. */
+    static String diskLimit(VmSpec.Maximum maximum) {
+        return maximum.elastic() instanceof VmSpec.Elastic elastic && elastic.diskBytes() > 0
+                ? DISK_LIMIT.formatted(elastic.diskBytes() >> 12)
+                : "";
+    }
 
     /**
      * Returns the lines.
@@ -106,7 +110,7 @@ static String diskLimit(VmSpec.Maximum maximum) { return maximum.elastic() insta
             VmSpec.Maximum maximum) {
         ContainerScript lines = new ContainerScript();
         VmSpec.Elastic elastic = maximum.elastic();
-        
+
         if (setup.process() instanceof ProcessSettings process
                 && process.pidsLimit() instanceof Long limit) {
             lines.add(

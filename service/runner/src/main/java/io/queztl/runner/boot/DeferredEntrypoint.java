@@ -1,13 +1,10 @@
 package io.queztl.runner.boot;
 
-import io.queztl.vmm.config.NetConfig;
-import io.queztl.vmm.config.ShareConfig;
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.spec.CgroupLimits;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.ImageConfig;
 import io.queztl.api.spec.VmSpec;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.ShellText;
@@ -19,6 +16,8 @@ import io.queztl.linux.Terminal;
 import io.queztl.runner.agent.GuestProgram;
 import io.queztl.runner.console.StdioMode;
 import io.queztl.vmm.config.Membership;
+import io.queztl.vmm.config.NetConfig;
+import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -52,7 +51,7 @@ public final class DeferredEntrypoint {
                     .formatted(TOOLS);
 
     /** Mounts shares, and fails as the boot does. The shell has the variables of the command. */
-private static final String SHARES =
+    private static final String SHARES =
             """
             BUSYBOX= SHARES=%s missing=
             . /dev/.queztl/shares </dev/null >/dev/ttyS0 2>&1
@@ -64,7 +63,7 @@ private static final String SHARES =
             } <>/dev/ttyS0 >&0
             """;
 
-/** Moves a program that was started with pipes to the guest's console, which is a terminal. */
+    /** Moves a program that was started with pipes to the guest's console, which is a terminal. */
     private static final String CONSOLE =
             """
             exec </dev/ttyS0 >/dev/ttyS0 2>&1
@@ -124,10 +123,12 @@ private static final String SHARES =
         carried = stdio.piped() ? requested : null;
     }
 
-    /** Returns the program for the agent to run.
- *
- * @param shares the lines of a {@code ShareScript} for what the guest has yet to mount
- */ public GuestProgram program(Home home, String shares) throws IOException {
+    /**
+     * Returns the program for the agent to run.
+     *
+     * @param shares the lines of a {@code ShareScript} for what the guest has yet to mount
+     */
+    public GuestProgram program(Home home, String shares) throws IOException {
         ImageStore.Image pulled = ImageGuest.stored(home, image);
         Account account = account(home, pulled);
         ImageConfig config = image.changes().applyTo(pulled.config());
@@ -154,9 +155,16 @@ private static final String SHARES =
                             + ",";
         }
         if (setup.isEmpty() && agentSetsNames()) {
-settings += "h" + hostName + ":" + (address == null ? "127.0.0.1" : Subnet.text(address) + ":" + NetworkInfo.DEFAULT.gateway()) + ",";
-}
-if (setup.isEmpty()) {
+            settings +=
+                    "h"
+                            + hostName
+                            + ":"
+                            + (address == null
+                                    ? "127.0.0.1"
+                                    : Subnet.text(address) + ":" + NetworkInfo.DEFAULT.gateway())
+                            + ",";
+        }
+        if (setup.isEmpty()) {
             return new GuestProgram(
                     argv,
                     variables,
@@ -195,20 +203,41 @@ if (setup.isEmpty()) {
         return program.argv().getFirst().equals(SHELL);
     }
 
-    /** Whether the host name is a container's short id, its address is known, and no share hides a file for them. */
-private boolean agentSetsNames() {
-return image.hostName() instanceof String name && name.matches("[0-9a-f]{12}") && (address != null || spec.devices(NetConfig.class).isEmpty()) && spec.devices(ShareConfig.class).isEmpty();
-}
+    /**
+     * Whether the host name is a container's short id, its address is known, and no share hides a
+     * file for them.
+     */
+    private boolean agentSetsNames() {
+        return image.hostName() instanceof String name
+                && name.matches("[0-9a-f]{12}")
+                && (address != null || spec.devices(NetConfig.class).isEmpty())
+                && spec.devices(ShareConfig.class).isEmpty();
+    }
 
-/** Returns the script to run before the command; empty if the command can start at once. */
+    /** Returns the script to run before the command; empty if the command can start at once. */
     private String setup(Home home, ImageConfig config, String shares) {
-        String containerSetup = ContainerScript.of(home, image.surroundings(), config.volumes(), spec.devices(), spec.maximum());
-if (agentSetsNames() && terminal == null && shares.isEmpty() && containerSetup.isEmpty() && image.changes().workingFolder() == null) { return ""; }
-StringBuilder script = new StringBuilder();
+        String containerSetup =
+                ContainerScript.of(
+                        home,
+                        image.surroundings(),
+                        config.volumes(),
+                        spec.devices(),
+                        spec.maximum());
+        if (agentSetsNames()
+                && terminal == null
+                && shares.isEmpty()
+                && containerSetup.isEmpty()
+                && image.changes().workingFolder() == null) {
+            return "";
+        }
+        StringBuilder script = new StringBuilder();
         if (terminal != null) {
             script.append(CONSOLE.formatted(terminal.rows(), terminal.columns()));
         }
-        if (!shares.isEmpty()) { script.append(SHARES.formatted(ShellText.quoted(shares))); } boolean joins = !spec.networks().isEmpty();
+        if (!shares.isEmpty()) {
+            script.append(SHARES.formatted(ShellText.quoted(shares)));
+        }
+        boolean joins = !spec.networks().isEmpty();
         if (joins) {
             script.append(
                     address == null
@@ -221,7 +250,7 @@ StringBuilder script = new StringBuilder();
             String name = hostName == null ? ImageGuest.HOST_NAME : hostName;
             script.append("set_name ").append(ShellText.quoted(name)).append('\n');
         }
-        
+
         if (!script.isEmpty()
                 || !containerSetup.isEmpty()
                 || image.changes().workingFolder() != null) {

@@ -1,7 +1,5 @@
 package io.queztl.runner.boot;
 
-import java.util.HashMap;
-import java.util.Map;
 import io.queztl.api.spec.CgroupLimits;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.ImageConfig;
@@ -43,7 +41,9 @@ import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -100,8 +100,9 @@ public final class ImageGuest {
      *
      * @param config the VM without them and without a kernel
      * @param deferred whether the agent receives the command later, as a {@link DeferredEntrypoint}
- * @param mounts whether the boot mounts the shares
- */ VmConfig prepare(VmConfig config, boolean deferred, boolean mounts) throws IOException {
+     * @param mounts whether the boot mounts the shares
+     */
+    VmConfig prepare(VmConfig config, boolean deferred, boolean mounts) throws IOException {
         if (image.init() && config.devices().stream().anyMatch(AgentConfig.class::isInstance)) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
@@ -132,11 +133,20 @@ public final class ImageGuest {
         Terminal.Size terminal = stdio.io().size();
         Terminal.Size size =
                 terminal == null && spec.tty() && !carried ? HostIo.DEFAULT_SIZE : terminal;
-        Map<String, String> variables = new HashMap<>(devices.settings()); if (!mounts) { variables.put("SHARES", ""); } byte[] own = RootInitramfs.runSettings(variables,
+        Map<String, String> variables = new HashMap<>(devices.settings());
+        if (!mounts) {
+            variables.put("SHARES", "");
+        }
+        byte[] own =
+                RootInitramfs.runSettings(
+                        variables,
                         image.init()
                                 ? RootInitramfs.Start.init("/sbin/init")
                                 : deferred
-                                        ? ContainerStart.later(pulled.config(), HOST_NAME, ContainerScript.diskLimit(spec.maximum()))
+                                        ? ContainerStart.later(
+                                                pulled.config(),
+                                                HOST_NAME,
+                                                ContainerScript.diskLimit(spec.maximum()))
                                         : command(pulled, account, streams(size != null, carried)),
                         size,
                         image.linux().verbose());
@@ -154,13 +164,16 @@ public final class ImageGuest {
         ImageStore.Image pulled = image();
         DiskConfig disk = files.rootDisk(pulled.disk(), saved);
         return config.withDevices(
-                devices(disk, config.devices(), pulled.config(), account(pulled, disk))); }
+                devices(disk, config.devices(), pulled.config(), account(pulled, disk)));
+    }
 
-private Account account(ImageStore.Image pulled, DiskConfig disk) throws IOException {
-String user = image.changes().user();
-if (user == null && pulled.account().isMissing()) { user = pulled.config().user(); }
-return user == null ? pulled.account() : Account.find(user, disk);
-}
+    private Account account(ImageStore.Image pulled, DiskConfig disk) throws IOException {
+        String user = image.changes().user();
+        if (user == null && pulled.account().isMissing()) {
+            user = pulled.config().user();
+        }
+        return user == null ? pulled.account() : Account.find(user, disk);
+    }
 
     /** Returns the command to run: the user's, or else the image's. */
     static List<String> argv(Guest.Image image, ImageConfig config, ImageStore.Image pulled) {
@@ -225,7 +238,12 @@ return user == null ? pulled.account() : Account.find(user, disk);
         String persist = image.persist();
         DiskConfig disk =
                 persist == null
-                        ? files.rootDisk(pulled.disk()) : RootDisk.persistent(store(home, progress).rawDisk(pulled), ImageFormat.RAW, persist, home);
+                        ? files.rootDisk(pulled.disk())
+                        : RootDisk.persistent(
+                                store(home, progress).rawDisk(pulled),
+                                ImageFormat.RAW,
+                                persist,
+                                home);
         if (spec.maximum().elastic() instanceof VmSpec.Elastic elastic) {
             RootDisk.grow(disk, elastic.diskBytes());
         }
@@ -269,12 +287,13 @@ return user == null ? pulled.account() : Account.find(user, disk);
                 hostName == null ? HOST_NAME : hostName,
                 streams,
                 image.surroundings().commandSettings(CgroupLimits.of(spec), stdio.detached()),
-                ContainerScript.diskLimit(spec.maximum()) + ContainerScript.of(
-                        home,
-                        image.surroundings(),
-                        config.volumes(),
-                        spec.devices(),
-                        spec.maximum()));
+                ContainerScript.diskLimit(spec.maximum())
+                        + ContainerScript.of(
+                                home,
+                                image.surroundings(),
+                                config.volumes(),
+                                spec.devices(),
+                                spec.maximum()));
     }
 
     /** Passes the host name to an image's own init; systemd has its own parameter for it. */

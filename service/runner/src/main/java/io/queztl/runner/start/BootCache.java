@@ -124,7 +124,10 @@ public final class BootCache {
             kinds.add(image == null ? "" : Long.toString(elastic.diskBytes()));
         }
         String disk = "";
-if (image != null) { Path file = ImageGuest.stored(home, image).disk(); disk = WarmStore.needing(file) + FileIdentity.of(file); }
+        if (image != null) {
+            Path file = ImageGuest.stored(home, image).disk();
+            disk = WarmStore.needing(file) + FileIdentity.of(file);
+        }
         return disk
                 + "%s%s%s%n%s with %s%nunpacked %b, restarts %b, %d vCPUs %s under %s, %d bytes%n"
                         .formatted(

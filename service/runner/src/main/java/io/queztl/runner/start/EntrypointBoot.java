@@ -85,10 +85,12 @@ public final class EntrypointBoot {
         }
     }
 
-    /** Runs the guest, from the boot cache if possible, and pauses it at its entrypoint.
- *
- * @param mounts whether it mounts its shares before that
- */ BuiltVm boot(int warmUps, boolean mounts) throws IOException, InterruptedException {
+    /**
+     * Runs the guest, from the boot cache if possible, and pauses it at its entrypoint.
+     *
+     * @param mounts whether it mounts its shares before that
+     */
+    BuiltVm boot(int warmUps, boolean mounts) throws IOException, InterruptedException {
         try (VmFactory factory = newFactory()) {
             BootCache cache = factory.bootCache();
             SavedMachine saved = cache == null ? null : cache.find();

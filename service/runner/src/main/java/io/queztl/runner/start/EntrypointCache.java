@@ -1,39 +1,39 @@
 package io.queztl.runner.start;
 
-import io.queztl.base.DebugLog;
-import java.nio.file.Files;
-import io.queztl.store.snapshot.WarmStore;
-import io.queztl.base.files.CacheFolder;
-import io.queztl.guests.oci.ImageStore;
-import io.queztl.runner.cpu.AcceleratorPolicy;
-import io.queztl.runner.console.StdioMode;
-import io.queztl.runner.boot.DeferredEntrypoint;
-import io.queztl.base.process.HostIo;
-import io.queztl.vmm.config.DiskConfig;
-import java.util.regex.Pattern;
-import io.queztl.api.spec.VmSpecBuilder;
-import io.queztl.api.spec.ImageOverrides;
-import java.util.ArrayList;
-import io.queztl.base.process.ByteText;
-import io.queztl.guests.stock.ShareScript;
-import io.queztl.vmm.config.DeviceConfig;
-import io.queztl.vmm.config.NetConfig;
 import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.ImageOverrides;
 import io.queztl.api.spec.ImageReference;
 import io.queztl.api.spec.VmSpec;
+import io.queztl.api.spec.VmSpecBuilder;
 import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
+import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
+import io.queztl.base.process.ByteText;
+import io.queztl.base.process.HostIo;
+import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.oci.RootDisk;
+import io.queztl.guests.stock.ShareScript;
+import io.queztl.runner.boot.DeferredEntrypoint;
 import io.queztl.runner.boot.ImageGuest;
+import io.queztl.runner.console.StdioMode;
+import io.queztl.runner.cpu.AcceleratorPolicy;
 import io.queztl.runner.cpu.SelectedAccelerator;
 import io.queztl.store.pool.PoolKey;
+import io.queztl.store.snapshot.WarmStore;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
+import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,12 +41,15 @@ import org.jspecify.annotations.Nullable;
  * guest up to there and caches it, with what it has written to its disk; later runs restore it.
  */
 public final class EntrypointCache implements VmSource {
-/** Mount points that the guest's scripts use before the entrypoint, and paths that may hide one. */
-private static final Pattern USED_BY_BOOT = Pattern.compile("/|/\\.dockerenv|/etc(/(hosts|hostname|resolv\\.conf|mtab))?/?|/(dev|proc|sys)(/.*)?|.*(//|/\\.\\.?(/|$)).*");
+    /**
+     * Mount points that the guest's scripts use before the entrypoint, and paths that may hide one.
+     */
+    private static final Pattern USED_BY_BOOT =
+            Pattern.compile(
+                    "/|/\\.dockerenv|/etc(/(hosts|hostname|resolv\\.conf|mtab))?/?|/(dev|proc|sys)(/.*)?|.*(//|/\\.\\.?(/|$)).*");
 
-/** All mount points go into one argument of the guest's shell. */
-private static final int LONGEST_PATH = 255;
-
+    /** All mount points go into one argument of the guest's shell. */
+    private static final int LONGEST_PATH = 255;
 
     @Override
     public @Nullable BuiltVm open(StartContext context) throws IOException, InterruptedException {
@@ -65,7 +68,11 @@ private static final int LONGEST_PATH = 255;
         if (image.pull() != Guest.Pull.NEVER) {
             ImageGuest.store(home, context.progress()).obtain(ImageReference.parse(image.image()));
         }
-        if (isFirstRunOfBuild(home, image)) { return null; } Path vmFolder = context.vmFolder();
+        ImageStore.Image stored = ImageGuest.stored(home, image);
+        if (!isBesideCache(home, stored) || isFirstRunOfBuild(home, stored)) {
+            return null;
+        }
+        Path vmFolder = context.vmFolder();
         if (vmFolder != null) {
             RootDisk.leaveUnnamed(vmFolder);
         }
@@ -81,67 +88,114 @@ private static final int LONGEST_PATH = 255;
         BuiltVm built = restored != null ? restored : boot.boot(0, false);
         context.prepared(built.config());
         List<ShareConfig> shares = built.config().devices(ShareConfig.class);
-// The key does not tell that a kernel without virtio-fs has fallen back to 9P.
-boolean saves = restored == null && shares.stream().allMatch(share -> share.protocol() == ShareConfig.Protocol.VIRTIOFS);
-return StandbySource.adopt(built, context, ShareScript.lines(shares, spec.mounts()), saves ? cache : null); }
+        // The key does not tell that a kernel without virtio-fs has fallen back to 9P.
+        boolean saves =
+                restored == null
+                        && shares.stream()
+                                .allMatch(
+                                        share -> share.protocol() == ShareConfig.Protocol.VIRTIOFS);
+        return StandbySource.adopt(
+                built, context, ShareScript.lines(shares, spec.mounts()), saves ? cache : null);
+    }
 
-/** Restores a VM's cached guest, if there is one, and closes it unstarted. The folder gets its disk. */
-public static void rehearse(Home home, VmSpec spec, Path folder) throws IOException {
-if (!(spec.guest() instanceof Guest.Image image) || !isOrdinary(home, spec)) { return; }
-HostIo io = HostIo.NONE;
-new DeferredEntrypoint(image, spec, StdioMode.of(spec, io, true), null).program(home, "");
-SelectedAccelerator accelerator = SelectedAccelerator.of(home, spec, AcceleratorPolicy.History.NONE, io.err(), _ -> {});
-VmSpec generic = generic(spec, image);
+    /**
+     * Restores a VM's cached guest, if there is one, and closes it unstarted. The folder gets its
+     * disk.
+     */
+    public static void rehearse(Home home, VmSpec spec, Path folder) throws IOException {
+        if (!(spec.guest() instanceof Guest.Image image) || !isOrdinary(home, spec)) {
+            return;
+        }
+        HostIo io = HostIo.NONE;
+        new DeferredEntrypoint(image, spec, StdioMode.of(spec, io, true), null).program(home, "");
+        SelectedAccelerator accelerator =
+                SelectedAccelerator.of(
+                        home, spec, AcceleratorPolicy.History.NONE, io.err(), _ -> {});
+        VmSpec generic = generic(spec, image);
 
-if (BootCache.atEntrypoint(home, generic, accelerator.cpuKey()) instanceof BootCache cache
-&& new EntrypointBoot(home, generic, io, folder, _ -> {}, accelerator).restore(cache) instanceof BuiltVm built) { built.vm().close(); }
-}
+        if (BootCache.atEntrypoint(home, generic, accelerator.cpuKey()) instanceof BootCache cache
+                && new EntrypointBoot(home, generic, io, folder, _ -> {}, accelerator)
+                                .restore(cache)
+                        instanceof BuiltVm built) {
+            built.vm().close();
+        }
+    }
 
-/** The VM without anything that the guest could tell from other runs. It sees only the tags of the shares. */
-private static VmSpec generic(VmSpec spec, Guest.Image image) {
-VmSpec plain = PoolKey.vm(image.image(), spec.cpus(), spec.memoryBytes(), List.of(), Map.of());
-VmSpecBuilder generic = plain.toBuilder().maximum(spec.maximum());
-if (spec.devices(NetConfig.class).isEmpty()) { generic.devices(List.of()); }
-List<ShareConfig> shares = spec.devices(ShareConfig.class);
-if (!shares.isEmpty()) {
-// The host shows shared files as the user's.
-ImageOverrides user = new ImageOverrides(Map.of(), null, image.changes().user(), null);
-generic.guest(Guest.Image.of(image.image(), List.of("true"), user, image.linux()).pulled(Guest.Pull.NEVER));
-}
-return generic.build().sharing(shares, spec.mounts());
-}
+    /**
+     * The VM without anything that the guest could tell from other runs. It sees only the tags of
+     * the shares.
+     */
+    private static VmSpec generic(VmSpec spec, Guest.Image image) {
+        VmSpec plain =
+                PoolKey.vm(image.image(), spec.cpus(), spec.memoryBytes(), List.of(), Map.of());
+        VmSpecBuilder generic = plain.toBuilder().maximum(spec.maximum());
+        if (spec.devices(NetConfig.class).isEmpty()) {
+            generic.devices(List.of());
+        }
+        List<ShareConfig> shares = spec.devices(ShareConfig.class);
+        if (!shares.isEmpty()) {
+            // The host shows shared files as the user's.
+            ImageOverrides user = new ImageOverrides(Map.of(), null, image.changes().user(), null);
+            generic.guest(
+                    Guest.Image.of(image.image(), List.of("true"), user, image.linux())
+                            .pulled(Guest.Pull.NEVER));
+        }
+        return generic.build().sharing(shares, spec.mounts());
+    }
 
-/** Whether a pool could run the VM if it had an interface and no shares. */
-private static boolean isOrdinary(Home home, VmSpec spec) {
-List<DeviceConfig> devices = new ArrayList<>(spec.devices());
-devices.removeIf(ShareConfig.class::isInstance);
-VmSpecBuilder bare = spec.toBuilder().devices(devices).mounts(Map.of());
-if (spec.devices(NetConfig.class).isEmpty()) { bare.userNetwork(); }
-return PoolKey.kind(home, bare.build()) != null;
-}
+    /** Whether a pool could run the VM if it had an interface and no shares. */
+    private static boolean isOrdinary(Home home, VmSpec spec) {
+        List<DeviceConfig> devices = new ArrayList<>(spec.devices());
+        devices.removeIf(ShareConfig.class::isInstance);
+        VmSpecBuilder bare = spec.toBuilder().devices(devices).mounts(Map.of());
+        if (spec.devices(NetConfig.class).isEmpty()) {
+            bare.userNetwork();
+        }
+        return PoolKey.kind(home, bare.build()) != null;
+    }
 
-/** Many built images run only once, so their guests are cached from the second run on. */
-private static boolean isFirstRunOfBuild(Home home, Guest.Image image) throws InterruptedException {
-ImageStore.Image stored = ImageGuest.stored(home, image);
-WarmStore store = new WarmStore(CacheFolder.of(home));
-String hasRun = WarmStore.needing(stored.disk());
-if (!stored.diskConfig().overlay() || store.find(hasRun) != null) { return false; }
-try { store.keep(hasRun, Files::createDirectory); } catch (IOException e) { DebugLog.ended(EntrypointCache.class, "the note of an image's first run", e); }
-return true;
-}
+    /** On another file system, the cache and then each VM would get a copy of the whole image. */
+    private static boolean isBesideCache(Home home, ImageStore.Image stored) throws IOException {
+        return Files.getAttribute(stored.disk(), "unix:dev")
+                .equals(Files.getAttribute(CacheFolder.of(home).folder("runs"), "unix:dev"));
+    }
 
-private static boolean canMountLater(VmSpec spec) {
-for (ShareConfig share : spec.devices(ShareConfig.class)) {
-String path = spec.mounts().getOrDefault(share.tag(), "/mnt");
-if (share.protocol() == ShareConfig.Protocol.NINEP || path.length() > LONGEST_PATH || ByteText.hasBytes(path) || USED_BY_BOOT.matcher(path).matches()) { return false; }
-}
-return true;
-}
+    /** Many built images run only once, so their guests are cached from the second run on. */
+    private static boolean isFirstRunOfBuild(Home home, ImageStore.Image stored)
+            throws InterruptedException {
+        WarmStore store = new WarmStore(CacheFolder.of(home));
+        String hasRun = WarmStore.needing(stored.disk());
+        if (!stored.diskConfig().overlay() || store.find(hasRun) != null) {
+            return false;
+        }
+        try {
+            store.keep(hasRun, Files::createDirectory);
+        } catch (IOException e) {
+            DebugLog.ended(EntrypointCache.class, "the note of an image's first run", e);
+        }
+        return true;
+    }
+
+    private static boolean canMountLater(VmSpec spec) {
+        for (ShareConfig share : spec.devices(ShareConfig.class)) {
+            String path = spec.mounts().getOrDefault(share.tag(), "/mnt");
+            if (share.protocol() == ShareConfig.Protocol.NINEP
+                    || path.length() > LONGEST_PATH
+                    || ByteText.hasBytes(path)
+                    || USED_BY_BOOT.matcher(path).matches()) {
+                return false;
+            }
+        }
+        return true;
+    }
 
     private static boolean applies(StartContext context, Guest.Image image) throws IOException {
         VmSpec spec = context.spec();
         VmLock lock = context.lock();
-        return context.stdio().piped() && spec.devices(DiskConfig.class).isEmpty() && isOrdinary(context.home(), spec) && canMountLater(spec)
+        return context.stdio().piped()
+                && spec.devices(DiskConfig.class).isEmpty()
+                && isOrdinary(context.home(), spec)
+                && canMountLater(spec)
                 && (lock == null || hasPristineDisk(context.home(), lock.vm(), image));
     }
 

@@ -48,8 +48,8 @@ public final class PrebootedGuest {
     /** A finished run waits for its guest to be cached for its own duration divided by this. */
     private static final int CACHE_WAIT_DIVISOR = 2;
 
-/** A short container is over before its guest is written, and each would try again. */
-private static final Duration LEAST_DETACHED_WAIT = Duration.ofSeconds(3);
+    /** A short container is over before its guest is written, and each would try again. */
+    private static final Duration LEAST_DETACHED_WAIT = Duration.ofSeconds(3);
 
     /** The extra wait if the guest is written and only has to be synced to the host's disk. */
     private static final Duration SYNC_WAIT = Duration.ofSeconds(30);
@@ -63,7 +63,8 @@ private static final Duration LEAST_DETACHED_WAIT = Duration.ofSeconds(3);
 
     private final @Nullable BootCache saveTo;
     private final boolean disposable;
-    private final boolean distro; private final boolean detached;
+    private final boolean distro;
+    private final boolean detached;
     private final CompletableFuture<Void> handedOff = new CompletableFuture<>();
     private final long started = System.nanoTime();
     private @Nullable Thread thread;
@@ -93,7 +94,8 @@ private static final Duration LEAST_DETACHED_WAIT = Duration.ofSeconds(3);
         this.built = built;
         this.agent = agent;
         settings = handoff.settings();
-        saveTo = handoff.saveTo(); detached = stdio.detached() && handoff.entrypoint() != null;
+        saveTo = handoff.saveTo();
+        detached = stdio.detached() && handoff.entrypoint() != null;
         disposable = !persistent && leavesNothing(spec);
         distro = spec.guest() instanceof Guest.Distro;
         if (distro) {
@@ -241,7 +243,10 @@ private static final Duration LEAST_DETACHED_WAIT = Duration.ofSeconds(3);
      */
     public void awaitCached(boolean stopped) throws InterruptedException {
         Thread running = thread;
-        Duration limit = Duration.ofNanos((System.nanoTime() - started) / CACHE_WAIT_DIVISOR); if (detached && limit.compareTo(LEAST_DETACHED_WAIT) < 0) { limit = LEAST_DETACHED_WAIT; }
+        Duration limit = Duration.ofNanos((System.nanoTime() - started) / CACHE_WAIT_DIVISOR);
+        if (detached && limit.compareTo(LEAST_DETACHED_WAIT) < 0) {
+            limit = LEAST_DETACHED_WAIT;
+        }
         // A guest that ended before its handoff was not saved.
         if (running != null
                 && (stopped

@@ -44,9 +44,10 @@ public final class StandbySource implements VmSource {
      * run. The VM is closed if that fails.
      *
      * @param shares the lines of a {@code ShareScript} for what the guest has yet to mount
-* @param saveTo where to cache the guest before it receives the command, or null
+     * @param saveTo where to cache the guest before it receives the command, or null
      */
-    static BuiltVm adopt(BuiltVm generic, StartContext context, String shares, @Nullable BootCache saveTo)
+    static BuiltVm adopt(
+            BuiltVm generic, StartContext context, String shares, @Nullable BootCache saveTo)
             throws IOException {
         VmSpec spec = context.spec();
         Guest.Image image = (Guest.Image) spec.guest();

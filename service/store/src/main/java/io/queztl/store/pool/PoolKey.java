@@ -182,11 +182,18 @@ public final class PoolKey {
                 };
         return guest
                 && spec.inspection().isNone()
-                && spec.devices().stream()
-                        .allMatch(PoolKey::isAnywhere); }
+                && spec.devices().stream().allMatch(PoolKey::isAnywhere);
+    }
 
-/** Whether a worker in any working directory can create a device. */
-public static boolean isAnywhere(DeviceConfig device) { return switch (device) { case AgentConfig _ -> true; case NetConfig net -> net.link() instanceof NetConfig.UserLink; case ShareConfig share -> share.folder().isAbsolute(); default -> false; }; }
+    /** Whether a worker in any working directory can create a device. */
+    public static boolean isAnywhere(DeviceConfig device) {
+        return switch (device) {
+            case AgentConfig _ -> true;
+            case NetConfig net -> net.link() instanceof NetConfig.UserLink;
+            case ShareConfig share -> share.folder().isAbsolute();
+            default -> false;
+        };
+    }
 
     /** Whether the command can be sent to the agent. */
     private static boolean isShort(Guest.Image image) {

@@ -1,10 +1,9 @@
 package io.queztl.store.snapshot;
 
-import java.io.File;
-import java.util.function.Predicate;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.linux.DurableFiles;
+import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
@@ -28,7 +27,7 @@ public final class WarmStore {
     private static final String NEW = ".new-";
     private static final String TEXT = "made-of";
     private static final String MACHINE = "machine";
-private static final String NEEDS = "needs ";
+    private static final String NEEDS = "needs ";
 
     /** Part of the name of a saved disk's backing file. */
     private static final String BASE = ".base.";
@@ -110,17 +109,20 @@ private static final String NEEDS = "needs ";
     }
 
     /** Returns the first line of a key whose entry is deleted once a file is gone. */
-public static String needing(Path file) { return NEEDS + file.toAbsolutePath() + "\n"; }
+    public static String needing(Path file) {
+        return NEEDS + file.toAbsolutePath() + "\n";
+    }
 
-private static boolean lacksFile(Path made) {
-try {
-String line = Files.readString(made).lines().findFirst().orElse("");
-return line.startsWith(NEEDS) && !new File(line.substring(NEEDS.length())).exists();
-} catch (IOException e) { return false; // it is never used again, and so ages out
-}
-}
+    private static boolean lacksFile(Path made) {
+        try {
+            String line = Files.readString(made).lines().findFirst().orElse("");
+            return line.startsWith(NEEDS) && !new File(line.substring(NEEDS.length())).exists();
+        } catch (IOException e) {
+            return false; // it is never used again, and so ages out
+        }
+    }
 
-/** Deletes all entries. */
+    /** Deletes all entries. */
     public void clear() throws IOException {
         shrink(-1);
     }
@@ -165,7 +167,9 @@ return line.startsWith(NEEDS) && !new File(line.substring(NEEDS.length())).exist
                 Path made = folder.resolve(TEXT);
                 // 1970 if it is missing, or has just been deleted.
                 Instant used = Instant.ofEpochMilli(made.toFile().lastModified());
-                all.add(new Entry(folder, used, lacksFile(made) ? -1 : own(folder.resolve(MACHINE))));
+                all.add(
+                        new Entry(
+                                folder, used, lacksFile(made) ? -1 : own(folder.resolve(MACHINE))));
             }
         }
         all.sort(Comparator.comparing(Entry::used).reversed());

@@ -32,7 +32,7 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
     static final String PLACE = "place.json";
 
     private static final String NEWCOMER = ".newcomer";
-private static final String DISPOSABLE = ".disposable";
+    private static final String DISPOSABLE = ".disposable";
 
     /** How many digits of the id are shown. */
     private static final int SHORT = 12;
@@ -206,12 +206,19 @@ private static final String DISPOSABLE = ".disposable";
     }
 
     /** Notes that it will be removed when its command exits by itself. The note may get lost. */
-public void markDisposable() throws IOException { Files.write(folder.resolve(DISPOSABLE), new byte[0]); }
+    public void markDisposable() throws IOException {
+        Files.write(folder.resolve(DISPOSABLE), new byte[0]);
+    }
 
-/** Returns whether its disk is of no use once its command exits. A stop may be part of a restart. */
-public boolean isDisposable() { return has(DISPOSABLE) && metadata().wanted(); }
+    /**
+     * Returns whether its disk is of no use once its command exits. A stop may be part of a
+     * restart.
+     */
+    public boolean isDisposable() {
+        return has(DISPOSABLE) && metadata().wanted();
+    }
 
-/** Returns whether a process holds its {@link VmLock}. */
+    /** Returns whether a process holds its {@link VmLock}. */
     public boolean running() {
         return VmLock.exists(folder);
     }

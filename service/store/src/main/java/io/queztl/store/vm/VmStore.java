@@ -138,9 +138,11 @@ public final class VmStore {
             Path folder = WorkFolder.make(root, NEW);
             try {
                 Path part = Files.createDirectory(folder.resolve(id));
-                try (DurableFiles.Draft _ = DurableFiles.draft(part)) { DurableFiles.write(part.resolve(StoredVm.DESCRIPTION), description + "\n");
-                VmFile.write(part.resolve(StoredVm.METADATA), metadata);
-                filling.fill(new StoredVm(id, null, part)); }
+                try (DurableFiles.Draft _ = DurableFiles.draft(part)) {
+                    DurableFiles.write(part.resolve(StoredVm.DESCRIPTION), description + "\n");
+                    VmFile.write(part.resolve(StoredVm.METADATA), metadata);
+                    filling.fill(new StoredVm(id, null, part));
+                }
                 removals().forget(id);
                 DurableFiles.publish(part, target);
             } finally {

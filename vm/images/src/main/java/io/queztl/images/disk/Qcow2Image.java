@@ -360,9 +360,13 @@ final class Qcow2Image implements DiskImage {
     }
 
     /** The end of a byte's cluster, or of all that a missing L2 table would describe. */
-private long endOfEntry(long at) { return tables.hasTable(at) ? at + toClusterEnd(at) : (at / tables.span() + 1) * tables.span(); }
+    private long endOfEntry(long at) {
+        return tables.hasTable(at)
+                ? at + toClusterEnd(at)
+                : (at / tables.span() + 1) * tables.span();
+    }
 
-private long toClusterEnd(long at) {
+    private long toClusterEnd(long at) {
         return clusterSize - within(at);
     }
 
@@ -576,7 +580,9 @@ private long toClusterEnd(long at) {
                 if (kept(entry, at) == Kept.BACKING) {
                     DiskImage below = Objects.requireNonNull(backing);
                     long most = Math.min(next, below.size()) - at;
-                    long zeroes = below.zeroRun(at, most); if (zeroes < most) { at = Math.max(at, at + zeroes & -clusterSize);
+                    long zeroes = below.zeroRun(at, most);
+                    if (zeroes < most) {
+                        at = Math.max(at, at + zeroes & -clusterSize);
                         break;
                     }
                 } else if (!readsZero(entry, at)) {

@@ -77,9 +77,11 @@ public final class Ext4Growth {
     }
 
     /** Whether a file system was unmounted, without which it cannot grow. */
-public static boolean isUnmounted(DiskImage disk) throws IOException { return !Ext4Superblock.read(DiskSlice.of(disk)).has(Ext4Layout.INCOMPAT_RECOVER); }
+    public static boolean isUnmounted(DiskImage disk) throws IOException {
+        return !Ext4Superblock.read(DiskSlice.of(disk)).has(Ext4Layout.INCOMPAT_RECOVER);
+    }
 
-private static ByteBuffer read(DiskImage disk, long at, int bytes) throws IOException {
+    private static ByteBuffer read(DiskImage disk, long at, int bytes) throws IOException {
         byte[] content = new byte[bytes];
         disk.read(at, MemorySegment.ofArray(content));
         return ByteBuffer.wrap(content).order(ByteOrder.LITTLE_ENDIAN);

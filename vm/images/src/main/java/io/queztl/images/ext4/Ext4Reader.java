@@ -175,13 +175,23 @@ public final class Ext4Reader implements DiskFiles {
         if (found == null) {
             return false;
         }
-        visit(found, "", visitor, _ -> false, new HashSet<>()); return true; }
+        visit(found, "", visitor, _ -> false, new HashSet<>());
+        return true;
+    }
 
-/** Passes on all files, except for what is in the directories whose inode numbers are skipped. */
-public void visitExcept(LongPredicate skipped, Visitor visitor) throws IOException {
-visit(inode(Ext4Layout.ROOT_INODE), "", visitor, skipped, new HashSet<>()); }
+    /**
+     * Passes on all files, except for what is in the directories whose inode numbers are skipped.
+     */
+    public void visitExcept(LongPredicate skipped, Visitor visitor) throws IOException {
+        visit(inode(Ext4Layout.ROOT_INODE), "", visitor, skipped, new HashSet<>());
+    }
 
-    private void visit(Ext4Inode inode, String path, Visitor visitor, LongPredicate skipped, Set<Long> directories)
+    private void visit(
+            Ext4Inode inode,
+            String path,
+            Visitor visitor,
+            LongPredicate skipped,
+            Set<Long> directories)
             throws IOException {
         if (inode.directory() && !directories.add(inode.number()) || path.length() > MAX_PATH) {
             throw damaged(inode); // one within itself has no end
@@ -391,12 +401,15 @@ visit(inode(Ext4Layout.ROOT_INODE), "", visitor, skipped, new HashSet<>()); }
 
     // ---- inodes
 
-long inodeCount() { return superblock.inodes(); }
+    long inodeCount() {
+        return superblock.inodes();
+    }
 
+    private Ext4Inode inode(long number) throws IOException {
+        return Ext4Inode.of(number, inodeBytes(number));
+    }
 
-    private Ext4Inode inode(long number) throws IOException { return Ext4Inode.of(number, inodeBytes(number)); }
-
-ByteBuffer inodeBytes(long number) throws IOException {
+    ByteBuffer inodeBytes(long number) throws IOException {
         long group = (number - 1) / superblock.inodesPerGroup();
         if (number < 1 || number > superblock.inodes() || group >= superblock.groups()) {
             throw new DiskFormatException(
