@@ -112,6 +112,7 @@ public final class RunnerMain {
     public static void rehearse(Home home, VmDefinition vm) {
         LaunchRequest request = new LaunchRequest(vm, "", Path.of(""), 1L, false, null);
         LaunchJson.readRequest(LaunchJson.write(request, home), home);
+        StartRehearsal.withoutImage(home);
         for (LaunchEvent event :
                 List.of(
                         new LaunchEvent.Progress(""),

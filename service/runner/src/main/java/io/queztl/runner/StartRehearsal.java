@@ -1,23 +1,38 @@
 package io.queztl.runner;
 
+import io.queztl.api.LaunchEvent;
 import io.queztl.api.LaunchJson;
+import io.queztl.api.LaunchRequest;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.Operations;
+import io.queztl.api.spec.ContainerSetup;
+import io.queztl.api.spec.Digest;
+import io.queztl.api.spec.HealthCheckSpec;
+import io.queztl.api.spec.ImageConfig;
 import io.queztl.api.spec.Restart;
+import io.queztl.api.spec.VmSpec;
 import io.queztl.base.DebugLog;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.base.process.HostIo;
+import io.queztl.guests.oci.ImageStore;
+import io.queztl.guests.oci.RootDisk;
 import io.queztl.linux.DurableFiles;
+import io.queztl.runner.boot.DeferredEntrypoint;
+import io.queztl.runner.boot.ImageGuest;
+import io.queztl.runner.start.EntrypointBoot;
 import io.queztl.runner.start.EntrypointCache;
+import io.queztl.store.pool.PoolKey;
+import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.VmLock;
 import io.queztl.store.vm.VmMetadata;
 import io.queztl.store.vm.VmStore;
 import io.queztl.vmm.builder.Outcome;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.ShareConfig;
+import io.queztl.vmm.config.VmConfig;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -52,10 +67,31 @@ final class StartRehearsal {
         }
     }
 
+    /** Runs or loads the code of a container's start without one, for the AOT cache. */
+    static void withoutImage(Home home) {
+        VmSpec spec = PoolKey.vm("image", 1, VmConfig.DEFAULT_MEMORY, List.of(), Map.of());
+        VmDefinition vm = VmDefinition.of(spec).withHealth(HealthCheckSpec.DISABLED);
+        byte[] request = LaunchJson.write(LaunchRequest.foreground(vm, false), home);
+        PoolKey.kind(home, LaunchJson.readRequest(request, home).vm().spec());
+        Digest.of(request);
+        Instant _ = Instant.parse(Instant.now().toString());
+        AotTraining.load(
+                Operation.class,
+                Operations.class,
+                StoredDefinition.class,
+                ImageStore.class,
+                ImageConfig.class,
+                ImageGuest.class,
+                RootDisk.class,
+                EntrypointBoot.class,
+                DeferredEntrypoint.class,
+                ContainerSetup.class);
+    }
+
     private static void run(Home home, VmDefinition vm, Path scratch, boolean restores)
             throws IOException {
-        RunnerMain.rehearse(home, vm);
-        AotTraining.load(Operation.class, Operations.class);
+        LaunchJson.write(new LaunchEvent.Started(""));
+
         Home own = new Home(Map.of("XDG_DATA_HOME", scratch.toString()));
         VmStore store = VmStore.of(own);
         VmMetadata metadata = new VmMetadata(Instant.now(), scratch, Restart.NO, false, Map.of());

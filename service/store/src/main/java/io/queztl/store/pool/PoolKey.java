@@ -1,5 +1,6 @@
 package io.queztl.store.pool;
 
+import io.queztl.api.spec.ContainerSetup;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.ImageOverrides;
 import io.queztl.api.spec.ImageReference;
@@ -198,7 +199,17 @@ public final class PoolKey {
     /** Whether the command can be sent to the agent. */
     private static boolean isShort(Guest.Image image) {
         StringBuilder all = new StringBuilder(String.join(" ", image.command()));
-        all.append(image.surroundings()).append(image.changes().workingFolder());
+        // The first call of a record's toString takes a new JVM a tenth of a second.
+        ContainerSetup setup = image.surroundings();
+        ProcessSettings process = ProcessSettings.of(image);
+        all.append(setup.folders())
+                .append(setup.hosts())
+                .append(setup.settings())
+                .append(setup.dns())
+                .append(setup.relay());
+        all.append(process.ulimits())
+                .append(process.groups())
+                .append(image.changes().workingFolder());
         image.changes().environment().forEach((name, value) -> all.append(name).append(value));
         return all.length() <= LONGEST
                 && all.indexOf("\0") < 0
