@@ -25,6 +25,8 @@ import io.queztl.docker.image.ImageArchives;
 import io.queztl.docker.image.ImageRoutes;
 import io.queztl.docker.image.PushRoutes;
 import io.queztl.docker.image.RegistryRoutes;
+import io.queztl.docker.saved.ContainerCheckpoints;
+import io.queztl.docker.saved.SavedStarts;
 import io.queztl.docker.stream.ExecRoutes;
 import io.queztl.docker.stream.StatisticsRoutes;
 import io.queztl.docker.stream.StreamRoutes;
@@ -47,9 +49,13 @@ public final class DockerService implements Closeable {
     /** The socket's name in the runtime folder. */
     private static final String SOCKET = "docker-engine";
 
+    /** The same engine, whose new containers get ready snapshots by default. */
+    private static final String READY_SOCKET = "docker-ready";
+
     private static final long KNOWN_NANOS = TimeUnit.DAYS.toNanos(1);
 
     private final PrivateListener listener;
+    private final PrivateListener readyListener;
     private final Engine engine;
     private final Routes routes;
     private final BuiltinContainers builtins;
@@ -58,8 +64,13 @@ public final class DockerService implements Closeable {
     private volatile long lastNanos;
     private volatile boolean known;
 
-    private DockerService(PrivateListener listener, Containers containers, ClusterEngines cluster) {
+    private DockerService(
+            PrivateListener listener,
+            PrivateListener readyListener,
+            Containers containers,
+            ClusterEngines cluster) {
         this.listener = listener;
+        this.readyListener = readyListener;
         engine = new LocalEngine(containers, listener.path());
         Engines engines = new Engines(engine, cluster);
         Forwarder forwarder = new Forwarder(engines);
@@ -75,15 +86,22 @@ public final class DockerService implements Closeable {
         Containers containers = new Containers(node, cluster, folder.resolve(SOCKET));
         DockerService service =
                 new DockerService(
-                        PrivateListener.open(folder.resolve(SOCKET)), containers, cluster);
+                        PrivateListener.open(folder.resolve(SOCKET)),
+                        PrivateListener.open(folder.resolve(READY_SOCKET)),
+                        containers,
+                        cluster);
         ArchiveFolder.clean(node.home());
         BuildVm.removeOrphans(containers);
         Instant now = Instant.now();
         containers.resumeAutoRemoval();
-        Thread.ofPlatform()
-                .daemon()
-                .name("queztl-docker")
-                .start(() -> ServiceLoop.run("accepting a Docker client", service::accept));
+        for (boolean ready : new boolean[] {false, true}) {
+            Thread.ofPlatform()
+                    .daemon()
+                    .name("queztl-docker")
+                    .start(() ->
+                            ServiceLoop.run(
+                                    "accepting a Docker client", () -> service.accept(ready)));
+        }
         Thread.ofVirtual()
                 .name("queztl-docker-arrivals")
                 .start(() ->
@@ -119,7 +137,8 @@ public final class DockerService implements Closeable {
         ImageRoutes.addTo(routes, containers.images(), containers);
         PushRoutes.addTo(routes, containers.images());
         RegistryRoutes.addTo(routes, containers.images());
-        ContainerRoutes.addTo(routes, containers, engines);
+        ContainerRoutes.addTo(routes, containers, engines, new SavedStarts(containers));
+        ContainerCheckpoints.addTo(routes, containers);
         StreamRoutes.addTo(routes, containers, engines);
         StatisticsRoutes.addTo(routes, containers);
         ExecRoutes.addTo(routes, containers, engines);
@@ -147,11 +166,13 @@ public final class DockerService implements Closeable {
     }
 
     /** Accepts the next client; false once the listener is closed. */
-    private boolean accept() throws IOException {
+    private boolean accept(boolean ready) throws IOException {
         try {
-            SocketChannel channel = listener.channel().accept();
+            SocketChannel channel = (ready ? readyListener : listener).channel().accept();
             Connections.Slot slot = connections.open(channel);
-            Thread.ofVirtual().name("queztl-docker-client").start(() -> serve(channel, slot));
+            Thread.ofVirtual()
+                    .name("queztl-docker-client")
+                    .start(() -> serve(channel, slot, ready));
             return true;
         } catch (ClosedChannelException e) {
             return false;
@@ -159,7 +180,7 @@ public final class DockerService implements Closeable {
     }
 
     /** Answers the next request of a connection; false if no other can follow it. */
-    private boolean serveOne(HttpConnection connection, Connections.Slot slot)
+    private boolean serveOne(HttpConnection connection, Connections.Slot slot, boolean ready)
             throws IOException, InterruptedException {
         // No timeout between requests: Docker has none, and its clients' pools rely on that.
         if (!connection.awaitInput()) {
@@ -176,16 +197,17 @@ public final class DockerService implements Closeable {
             exchange.refuse(e);
             return false;
         }
+        exchange.onReadySocket(ready);
         routes.answer(exchange);
         slot.end();
         return exchange.keepAlive();
     }
 
-    private void serve(SocketChannel channel, Connections.Slot slot) {
+    private void serve(SocketChannel channel, Connections.Slot slot, boolean ready) {
         known = true;
         open.incrementAndGet();
         try (HttpConnection connection = new HttpConnection(channel)) {
-            while (serveOne(connection, slot)) {
+            while (serveOne(connection, slot, ready)) {
                 lastNanos = System.nanoTime();
             }
         } catch (IOException e) {
@@ -202,6 +224,8 @@ public final class DockerService implements Closeable {
 
     @Override
     public void close() throws IOException {
-        listener.close();
+        try (readyListener) {
+            listener.close();
+        }
     }
 }

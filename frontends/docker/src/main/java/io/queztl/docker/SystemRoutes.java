@@ -15,6 +15,7 @@ import io.queztl.docker.image.StoredImages;
 import io.queztl.docker.volume.VolumeRoutes;
 import io.queztl.guests.registry.DockerSettings;
 import io.queztl.linux.UsableMemory;
+import io.queztl.store.snapshot.ReadyStore;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -209,7 +210,17 @@ public final class SystemRoutes {
 
     private List<Map<String, Object>> steps() throws IOException {
         List<Map<String, Object>> lines = new ArrayList<>();
-        for (CacheRecord each : CacheRecord.list(containers.images().steps())) {
+        List<CacheRecord> records = new ArrayList<>(CacheRecord.list(containers.images().steps()));
+        for (ReadyStore.Entry each : new ReadyStore(containers.node().home()).list()) {
+            records.add(
+                    new CacheRecord(
+                            each.key(),
+                            "ready-snapshot",
+                            each.bytes(),
+                            each.created(),
+                            each.used()));
+        }
+        for (CacheRecord each : records) {
             Map<String, Object> line = new LinkedHashMap<>();
             line.put("ID", each.id());
             line.put("Type", each.type());

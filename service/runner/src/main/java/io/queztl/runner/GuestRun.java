@@ -38,6 +38,7 @@ import io.queztl.runner.relay.FileEvents;
 import io.queztl.runner.relay.Relays;
 import io.queztl.runner.screen.ScreenService;
 import io.queztl.runner.start.BuiltVm;
+import io.queztl.runner.start.ContainerCopy;
 import io.queztl.runner.start.KvmTrial;
 import io.queztl.runner.start.PrebootedGuest;
 import io.queztl.runner.start.StartContext;
@@ -207,7 +208,7 @@ final class GuestRun {
     }
 
     private void start(@Nullable HealthProbes probes, boolean dropPrivileges)
-            throws InterruptedException {
+            throws IOException, InterruptedException {
         // Before any input is consumed or the VM is announced: a snapshot may be damaged.
         restore();
         if (built.phase() != BuiltVm.Phase.PAUSED) {
@@ -219,10 +220,14 @@ final class GuestRun {
             startVcpus(dropPrivileges);
             KvmTrial.await(built);
         }
+        ContainerCopy copy = ContainerCopy.prepare(context, built);
         attach(probes);
         String name = socket.name();
         if (name != null) {
             announce(name);
+        }
+        if (copy != null) {
+            copy.replayOutput();
         }
         if (!trial) {
             startVcpus(dropPrivileges);

@@ -16,9 +16,11 @@ import io.queztl.docker.image.StoredImages;
 import io.queztl.guests.oci.BuildDisks;
 import io.queztl.guests.oci.StepStore;
 import io.queztl.guests.registry.RegistryLogin;
+import io.queztl.store.snapshot.ReadyStore;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -76,12 +78,22 @@ public final class BuildRoutes {
         }
     }
 
-    /** Deletes the build cache; images stay. */
+    /**
+     * Deletes the build cache, and the ready snapshots that clients see as part of it; images stay.
+     */
     private void prune(HttpExchange exchange) throws DockerException, IOException {
         Filters.of(exchange); // refuses every filter
         StepStore steps = containers.images().steps();
-        List<String> ids = CacheRecord.list(steps).stream().map(CacheRecord::id).toList();
-        exchange.json(200, Map.of("CachesDeleted", ids, "SpaceReclaimed", steps.clear()));
+        List<String> ids =
+                new ArrayList<>(CacheRecord.list(steps).stream().map(CacheRecord::id).toList());
+        long bytes = steps.clear();
+        ReadyStore ready = new ReadyStore(containers.node().home());
+        for (ReadyStore.Entry each : ready.list()) {
+            ready.remove(each.key());
+            ids.add(each.key());
+            bytes += each.bytes();
+        }
+        exchange.json(200, Map.of("CachesDeleted", ids, "SpaceReclaimed", bytes));
     }
 
     private void finish(HttpExchange exchange, StoredImages.Stored created, OutputStream out)

@@ -16,7 +16,8 @@ import java.util.regex.Pattern;
 
 /** Forwards a request for a migrated container to the engine of its node, and the response back. */
 public final class Forwarder implements Routes.Interceptor {
-    private static final Pattern CONTAINER = Pattern.compile("/containers/([^/]+)(/[a-z]+)?");
+    private static final Pattern CONTAINER =
+            Pattern.compile("/containers/([^/]+)(/[a-z]+|/checkpoints/[\\w.-]+)?");
 
     /** These requests must outlast further migrations, so this engine serves them itself. */
     private static final Set<String> FOLLOWING = Set.of("/logs", "/attach", "/wait", "/exec");

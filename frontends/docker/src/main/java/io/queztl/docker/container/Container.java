@@ -13,6 +13,8 @@ import io.queztl.docker.cluster.ContainerState;
 import io.queztl.docker.http.DockerException;
 import io.queztl.linux.DurableFiles;
 import io.queztl.node.VmDamage;
+import io.queztl.store.snapshot.RestoredState;
+import io.queztl.store.snapshot.SavedContainer;
 import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.Restarts;
 import io.queztl.store.vm.StoredVm;
@@ -103,7 +105,7 @@ public record Container(StoredVm vm, JsonObject about, Home home) {
     }
 
     /** The spec of its VM, as stored now. */
-    VmSpec spec() {
+    public VmSpec spec() {
         return VmSpecJson.read(vm.description(), home);
     }
 
@@ -115,7 +117,7 @@ public record Container(StoredVm vm, JsonObject about, Home home) {
     /**
      * The first 12 digits of an id: the default host name, and a name in the container's networks.
      */
-    static String shortId(String id) {
+    public static String shortId(String id) {
         return id.substring(0, 12);
     }
 
@@ -150,8 +152,20 @@ public record Container(StoredVm vm, JsonObject about, Home home) {
     }
 
     /** The names of its anonymous volumes. */
-    List<String> anonymousVolumes() throws DockerException {
+    public List<String> anonymousVolumes() throws DockerException {
         return mounts().stream().filter(MountPoint::anonymous).map(MountPoint::source).toList();
+    }
+
+    /**
+     * Its host name, if its guest may have that of a saved container in {@code HOSTNAME}; else
+     * null.
+     */
+    public @Nullable String changedHostName() {
+        return SavedContainer.isIn(RestoredState.of(vm.folder()).snapshot())
+                        && config().textOrTexts("Env").stream()
+                                .noneMatch(each -> each.startsWith("HOSTNAME="))
+                ? config().text("Hostname")
+                : null;
     }
 
     /** The id of its VM. */

@@ -63,6 +63,7 @@ final class ContainerRequest {
      */
     VmDefinition definition(String id, Volumes volumes, Path engine, DefaultSize defaults)
             throws DockerException, IOException {
+        ReadyLabel _ = ReadyLabel.of(labels());
         String driver = host.object("LogConfig").text("Type");
         if (!driver.matches(LOG_DRIVERS)) {
             // Clients match Docker's message.

@@ -33,15 +33,25 @@ public final class ContainerRoutes {
     private final Containers containers;
     private final Engines engines;
     private final Node node;
+    private final Starter starter;
 
-    private ContainerRoutes(Containers containers, Engines engines) {
+    /** Starts a stopped container in the way that a request asks for. */
+    @FunctionalInterface
+    public interface Starter {
+        void start(Container container, HttpExchange request)
+                throws DockerException, IOException, InterruptedException;
+    }
+
+    private ContainerRoutes(Containers containers, Engines engines, Starter starter) {
+        this.starter = starter;
         this.containers = containers;
         this.engines = engines;
         node = containers.node();
     }
 
-    public static void addTo(Routes routes, Containers containers, Engines engines) {
-        ContainerRoutes all = new ContainerRoutes(containers, engines);
+    public static void addTo(
+            Routes routes, Containers containers, Engines engines, Starter starter) {
+        ContainerRoutes all = new ContainerRoutes(containers, engines, starter);
         routes.add(
                 "GET",
                 "/containers/json",
@@ -75,11 +85,13 @@ public final class ContainerRoutes {
     // ---- life cycle
 
     private void create(HttpExchange exchange) throws DockerException, IOException {
+        JsonObject body = new JsonObject(exchange.json());
+        if (exchange.isOnReadySocket()) {
+            ReadyLabel.addDefault(body, containers.images().get(body.text("Image")).config());
+        }
         Container created =
                 containers.create(
-                        exchange.query("name").replaceFirst("^/", ""),
-                        new JsonObject(exchange.json()),
-                        exchange::warn);
+                        exchange.query("name").replaceFirst("^/", ""), body, exchange::warn);
         exchange.json(201, Map.of("Id", created.id(), "Warnings", exchange.warnings()));
     }
 
@@ -91,7 +103,7 @@ public final class ContainerRoutes {
             return;
         }
         try {
-            containers.start(container);
+            starter.start(container, exchange);
         } catch (CommandException e) {
             // 'docker run --rm' shows the error only once the container is gone.
             boolean startedByOther = e.code() == ErrorCode.CONFLICT && container.active();

@@ -11,6 +11,7 @@ import io.queztl.docker.http.DockerException;
 import io.queztl.docker.image.StoredImages;
 import io.queztl.docker.network.Networks;
 import io.queztl.docker.volume.Volumes;
+import io.queztl.store.vm.ReadyNote;
 import io.queztl.store.vm.Restarts;
 import io.queztl.store.vm.VmRun;
 import io.queztl.vmm.config.Membership;
@@ -21,6 +22,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -292,6 +294,19 @@ public final class Views {
         members.put(
                 "RestartCount",
                 Restarts.count(container.vm()) + (Restarts.pending(container.vm()) ? 1 : 0));
+        if (!container.labels().getOrDefault(ReadyLabel.NAME, "false").equals("false")) {
+            ReadyNote note = ReadyNote.of(container.vm());
+            members.put(
+                    "ReadySnapshot",
+                    new TreeMap<>(
+                            Map.of(
+                                    "Used",
+                                    !note.snapshot().isEmpty(),
+                                    "Id",
+                                    note.snapshot(),
+                                    "Reason",
+                                    note.reason())));
+        }
         members.put("Driver", "qcow2");
         members.put("Platform", "linux");
         members.put("MountLabel", "");

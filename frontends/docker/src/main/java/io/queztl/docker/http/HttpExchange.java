@@ -41,6 +41,7 @@ public final class HttpExchange {
     private final List<String> warnings = new ArrayList<>();
     private boolean answered;
     private boolean last;
+    private boolean onReadySocket;
 
     private HttpExchange(HttpConnection connection, RequestHead head) throws RequestException {
         this.connection = connection;
@@ -76,6 +77,15 @@ public final class HttpExchange {
     }
 
     // ---- the request
+
+    /** Whether the request came through the socket whose containers get ready snapshots. */
+    public boolean isOnReadySocket() {
+        return onReadySocket;
+    }
+
+    public void onReadySocket(boolean value) {
+        onReadySocket = value;
+    }
 
     public String method() {
         return method;
@@ -195,7 +205,8 @@ public final class HttpExchange {
         StringBuilder head = new StringBuilder();
         head.append("HTTP/1.1 ").append(status).append(status < 400 ? " OK\r\n" : " Error\r\n");
         head.append("Api-Version: ").append(VERSION).append("\r\n");
-        head.append("Docker-Experimental: false\r\nOstype: linux\r\nServer: Queztl (linux)\r\n");
+        // The docker client has its checkpoint commands only for an experimental engine.
+        head.append("Docker-Experimental: true\r\nOstype: linux\r\nServer: Queztl (linux)\r\n");
         for (String warning : warnings) {
             // RFC 7234, 5.5. The text quotes the client, so only printable ASCII is let through.
             String text = warning.replaceAll("[^ -~]|[\"\\\\]", "?");

@@ -226,7 +226,7 @@ public final class ExecRoutes {
         }
     }
 
-    private static Operation.Exec operation(Exec exec, boolean detached) {
+    private Operation.Exec operation(Exec exec, boolean detached) {
         JsonObject request = exec.request;
         boolean terminal = request.flag("Tty");
         String user = request.text("User");
@@ -235,10 +235,16 @@ public final class ExecRoutes {
         synchronized (exec) {
             size = exec.size;
         }
+        List<String> variables = new ArrayList<>(request.textOrTexts("Env"));
+        if (containers.find(exec.container.id()) instanceof Container here
+                && here.changedHostName() instanceof String name
+                && variables.stream().noneMatch(each -> each.startsWith("HOSTNAME="))) {
+            variables.add("HOSTNAME=" + name);
+        }
         return new Operation.Exec(
                 request.textOrTexts("Cmd"),
                 null,
-                request.textOrTexts("Env"),
+                variables,
                 emptyAsNull(request.text("WorkingDir")),
                 emptyAsNull(user.isEmpty() ? own : user),
                 terminal ? (long) size.rows() : null,

@@ -30,6 +30,7 @@ final class FolderFiles {
     /** Returns whether a file never changes, and is large enough to be sent by its content. */
     static boolean isContent(String path) {
         return path.equals("base")
-                || path.startsWith("restored/snapshot/") && !path.endsWith(".json");
+                || (path.startsWith("restored/snapshot/") || path.startsWith("checkpoints/"))
+                        && !path.endsWith(".json");
     }
 }

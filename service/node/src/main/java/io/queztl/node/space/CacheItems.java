@@ -184,6 +184,7 @@ final class CacheItems {
                         root.resolve("distros"),
                         data.resolve("disks"),
                         data.resolve("snapshots"),
+                        data.resolve("ready"),
                         data.resolve("kernels"))) {
             addAbandoned(items, parent, ".new-");
         }

@@ -15,6 +15,7 @@ public enum Category {
     DISTROS(Loss.TIME, "cloud images of distributions"),
     STOCK(Loss.TIME, "stock kernels and firmware"),
     WARM(Loss.TIME, "booted guests for warm starts"),
+    READY(Loss.TIME, "ready snapshots of containers"),
     STEPS(Loss.TIME, "steps of image builds"),
     KERNEL_BUILDS(Loss.TIME, "sources and objects of kernel builds"),
     AOT(Loss.TIME, "the JVM's caches"),

@@ -23,6 +23,7 @@ import io.queztl.node.LocalNode;
 import io.queztl.node.Nodes;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.pool.Pool;
+import io.queztl.store.snapshot.ReadyStore;
 import io.queztl.store.snapshot.SnapshotManifest;
 import io.queztl.store.snapshot.SnapshotStore;
 import io.queztl.store.vm.StoredVm;
@@ -94,6 +95,7 @@ public final class Inventory {
             case DISTROS -> cache.distros(needs());
             case STOCK -> cache.stock(needs());
             case WARM -> cache.warm();
+            case READY -> ready();
             case STEPS -> cache.steps();
             case KERNEL_BUILDS -> cache.kernelBuilds();
             case AOT -> cache.aot();
@@ -237,6 +239,19 @@ public final class Inventory {
                                 List.of(snapshot(name)),
                                 ofVms.ofFile(snapshot(name)),
                                 () -> store.remove(name)))
+                .toList();
+    }
+
+    private List<Item> ready() {
+        ReadyStore store = new ReadyStore(home);
+        return store.list().stream()
+                .map(each ->
+                        new Item(
+                                Category.READY,
+                                each.key().substring(0, Math.min(12, each.key().length())),
+                                List.of(each.folder()),
+                                null,
+                                () -> store.remove(each.key())))
                 .toList();
     }
 

@@ -10,6 +10,7 @@ import io.queztl.runner.console.StdioMode;
 import io.queztl.runner.control.ControlSocket;
 import io.queztl.runner.cpu.AcceleratorPolicy;
 import io.queztl.runner.cpu.SelectedAccelerator;
+import io.queztl.store.snapshot.SavedContainer;
 import io.queztl.store.vm.VmLock;
 import io.queztl.vmm.builder.MachineBuilder;
 import io.queztl.vmm.config.VmConfig;
@@ -126,6 +127,10 @@ public final class StartContext implements AutoCloseable {
                     case Guest.Image image -> image.hostName();
                     case Guest.Debian debian -> debian.firstBoot().hostName();
                     case Guest.Distro distro -> distro.cloudInit().firstBoot().hostName();
+                    case Guest.Saved saved
+                            when saved.origin() instanceof Guest.Image image
+                                    && SavedContainer.isIn(saved.snapshot()) ->
+                            image.hostName();
                     default -> null;
                 };
         if (hostName != null) {

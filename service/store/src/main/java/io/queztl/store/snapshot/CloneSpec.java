@@ -230,7 +230,7 @@ public final class CloneSpec {
 
     /**
      * Returns the spec of the run that resumes from the snapshot: the saved machine, with the name,
-     * ports, networks, limits and accelerator of the definition.
+     * ports, networks, shared folders, limits and accelerator of the definition.
      *
      * @param folder of the snapshot
      * @param newIdentity the name to give the guest, together with the MAC addresses of the
@@ -245,6 +245,7 @@ public final class CloneSpec {
             List<PortForward> previousPorts) {
         VmSpec saved = manifest.spec();
         Iterator<NetConfig> interfaces = definition.devices(NetConfig.class).iterator();
+        Iterator<ShareConfig> shares = definition.devices(ShareConfig.class).iterator();
         boolean publishAll = definition.guest() instanceof Guest.Image image && image.publishAll();
         List<PortForward> previous = new ArrayList<>(previousPorts);
         List<DeviceConfig> devices = new ArrayList<>();
@@ -258,6 +259,8 @@ public final class CloneSpec {
                                 ownMac ? own.mac() : net.mac(),
                                 net.mtu(),
                                 own.capture()));
+            } else if (device instanceof ShareConfig share && shares.hasNext()) {
+                devices.add(share.at(shares.next().folder()));
             } else {
                 devices.add(device);
             }

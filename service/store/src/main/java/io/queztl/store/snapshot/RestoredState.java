@@ -154,6 +154,15 @@ public final class RestoredState {
             DurableFiles.syncFolder(vmFolder);
         }
 
+        /** Undoes a commit whose guest has not resumed. The caller holds the VM's lock. */
+        public void revert() throws IOException {
+            if (Files.exists(part)) {
+                commit();
+            } else {
+                DurableFiles.move(folder, part);
+            }
+        }
+
         @Override
         public void close() {
             CacheFolder.delete(work);
@@ -327,7 +336,8 @@ public final class RestoredState {
         List<Path> all = new ArrayList<>();
         if (exists()) {
             try (DirectoryStream<Path> files =
-                    Files.newDirectoryStream(snapshot(), "{memory,power-on,gpu}*")) {
+                    Files.newDirectoryStream(
+                            snapshot(), "{memory,power-on,gpu,volume,output,used}*")) {
                 files.forEach(all::add);
             }
         }

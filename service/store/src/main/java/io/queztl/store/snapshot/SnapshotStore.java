@@ -46,6 +46,11 @@ public final class SnapshotStore {
         return new SnapshotStore(DataFolder.of(home).resolve("snapshots"));
     }
 
+    /** Opens a store in another folder, which need not exist. */
+    public static SnapshotStore at(Path root) {
+        return new SnapshotStore(root);
+    }
+
     /**
      * Checks a name.
      *

@@ -150,7 +150,7 @@ public final class WarmStore {
         return bytes;
     }
 
-    private static boolean isUnshared(Path file) {
+    static boolean isUnshared(Path file) {
         try {
             return Integer.valueOf(1).equals(Files.getAttribute(file, "unix:nlink"));
         } catch (IOException | UnsupportedOperationException e) {

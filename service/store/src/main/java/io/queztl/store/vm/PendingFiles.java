@@ -102,6 +102,15 @@ public final class PendingFiles {
         }
     }
 
+    /** Gives a new VM the pending archives of another. */
+    public static void copy(StoredVm from, StoredVm to) throws IOException {
+        if (!list(from).isEmpty()) {
+            for (String name : List.of(LIST, DISK)) {
+                Files.copy(from.folder().resolve(name), to.folder().resolve(name));
+            }
+        }
+    }
+
     /** Opens one of the pending archives. */
     public static InputStream open(StoredVm vm, Archive archive) throws IOException {
         return Channels.newInputStream(

@@ -1,0 +1,152 @@
+package io.queztl.docker.saved;
+
+import io.queztl.api.spec.ContainerSetup;
+import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
+import io.queztl.docker.container.Container;
+import io.queztl.docker.container.ContainerRoutes;
+import io.queztl.docker.container.Containers;
+import io.queztl.docker.container.ReadyLabel;
+import io.queztl.docker.http.DockerException;
+import io.queztl.docker.http.HttpExchange;
+import io.queztl.store.snapshot.RestoredState;
+import io.queztl.store.vm.PendingFiles;
+import io.queztl.store.vm.ReadyNote;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmLock;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+
+/**
+ * Starts a container from the checkpoint that a client names, from a ready snapshot, or as usual.
+ */
+public final class SavedStarts implements ContainerRoutes.Starter {
+    /**
+     * Syncing a copy's volumes would double the time of its start, so that comes this much later.
+     */
+    private static final Duration SYNC_DELAY = Duration.ofSeconds(3);
+
+    /** How long a start waits for a busy twin. A container beside it would slow both down. */
+    private static final Duration PATIENCE = Duration.ofSeconds(150);
+
+    /** Docker's library for Python gives a request a minute. */
+    private static final Duration PYTHON_PATIENCE = Duration.ofSeconds(45);
+
+    private final Containers containers;
+    private final ReadySnapshots snapshots;
+
+    public SavedStarts(Containers containers) {
+        this.containers = containers;
+        snapshots = new ReadySnapshots(containers.node().home());
+    }
+
+    @Override
+    public void start(Container container, HttpExchange request)
+            throws DockerException, IOException, InterruptedException {
+        if (!request.query("checkpoint").isEmpty()) {
+            new ContainerCheckpoints(containers, container, request.query("checkpoint-dir"))
+                    .start(request.query("checkpoint"));
+        } else if (!request.query("checkpoint-dir").isEmpty()) {
+            throw DockerException.invalid(
+                    "--checkpoint-dir needs --checkpoint; name the checkpoint.");
+        } else if (container.labels().containsKey(ReadyLabel.NAME)
+                && container.runs() == 0
+                && ReadyLabel.of(container.labels()) instanceof ReadyLabel label) {
+            startReady(
+                    container,
+                    label,
+                    request.header("user-agent").contains("python") ? PYTHON_PATIENCE : PATIENCE);
+        } else {
+            containers.start(container);
+        }
+    }
+
+    /** A snapshot that has been committed to a container. */
+    private record Installed(String key, Restoration files) {}
+
+    private void startReady(Container container, ReadyLabel label, Duration patience)
+            throws DockerException, IOException, InterruptedException {
+        Installed snapshot;
+        try {
+            snapshot = install(container, label, patience);
+        } catch (UnsuitableException e) {
+            startAsUsual(container, String.valueOf(e.getMessage()));
+            return;
+        } catch (IOException | UncheckedIOException | CommandException e) {
+            startAsUsual(container, "no snapshot could be used: " + e);
+            return;
+        }
+        try {
+            new ReadyNote(snapshot.key, "").save(container.vm());
+            containers.start(container);
+            snapshot.files.resumed();
+        } catch (CommandException e) {
+            if (!snapshot.files.revert()) {
+                throw e;
+            }
+            // If this fails too, as with a port in use, the snapshot is not to blame.
+            startAsUsual(container, "its snapshot could not be restored: " + e.getMessage());
+            snapshots.discard(snapshot.key);
+        } finally {
+            Thread.ofVirtual().name("queztl-docker-sync").start(() -> syncLater(snapshot.files));
+        }
+    }
+
+    private void startAsUsual(Container container, String reason)
+            throws DockerException, IOException, InterruptedException {
+        if (!RestoredState.of(container.vm().folder()).exists()) {
+            new ReadyNote("", reason).save(container.vm());
+        }
+        containers.start(container);
+    }
+
+    private Installed install(Container container, ReadyLabel label, Duration patience)
+            throws UnsuitableException, DockerException, IOException {
+        StoredVm vm = container.vm();
+        List<ContainerSetup.Archive> copied = PendingFiles.list(vm);
+        TwinPlan plan = TwinPlan.of(containers, container, label);
+        String key = ReadyKey.of(plan, vm);
+        Path folder = snapshots.find(key);
+        if (folder == null) {
+            folder = snapshots.await(plan, key, patience);
+            requireUnchanged(
+                    key.equals(ReadyKey.of(TwinPlan.of(containers, container, label), vm)));
+        }
+        Restoration files;
+        try {
+            files = new Restoration(container, plan.volumes(), folder);
+        } catch (CommandException e) {
+            snapshots.discard(key);
+            throw e;
+        }
+        try (VmLock _ = VmLock.take(vm)) {
+            requireUnchanged(
+                    container.runs() == 0
+                            && !RestoredState.of(vm.folder()).exists()
+                            && PendingFiles.list(vm).equals(copied));
+            files.commit();
+            return new Installed(key, files);
+        } catch (UnsuitableException | IOException | RuntimeException e) {
+            files.close();
+            throw e;
+        }
+    }
+
+    private static void requireUnchanged(boolean same) throws UnsuitableException {
+        if (!same) {
+            throw new UnsuitableException("it was changed during its start");
+        }
+    }
+
+    private static void syncLater(Restoration files) {
+        try (files) {
+            Thread.sleep(SYNC_DELAY);
+            files.sync();
+        } catch (IOException | InterruptedException e) {
+            DebugLog.ended(SavedStarts.class, "the sync of a container's volumes", e);
+        }
+    }
+}

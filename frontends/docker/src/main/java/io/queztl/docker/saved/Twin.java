@@ -1,0 +1,167 @@
+package io.queztl.docker.saved;
+
+import io.queztl.vmm.config.DiskConfig;
+import io.queztl.api.StopOptions;
+import io.queztl.api.VmDefinition;
+import io.queztl.api.control.Operation;
+import io.queztl.api.spec.HealthCheckSpec;
+import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.DemoNode;
+import io.queztl.base.files.Home;
+import io.queztl.base.files.RuntimeFolder;
+import io.queztl.base.files.WorkFolder;
+import io.queztl.guests.oci.ImageMetadata;
+import io.queztl.guests.oci.RootDisk;
+import io.queztl.images.disk.ImageFormat;
+import io.queztl.node.Launcher;
+import io.queztl.node.LocalNode;
+import io.queztl.node.StartQueue;
+import io.queztl.store.vm.OutputLog;
+import io.queztl.store.vm.PendingFiles;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmStore;
+import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.ShareConfig;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Runs a container's command where no client can reach it, and saves it once it is ready. The twin
+ * is the only VM of a temporary node, so no list, event or request of this node sees it. It has no
+ * published ports, is in no network, and ends with this process.
+ */
+final class Twin {
+    private static final Duration LIMIT = Duration.ofMinutes(10);
+    private static final long SECOND = TimeUnit.SECONDS.toNanos(1);
+
+    private final TwinPlan plan;
+    private final LocalNode node;
+    private final List<ShareConfig> volumes = new ArrayList<>();
+
+    private Twin(TwinPlan plan, Path data, Path runtime) throws IOException {
+        this.plan = plan;
+        Home real = plan.container().home();
+        Map<String, String> variables = new HashMap<>(real.environment());
+        variables.remove(DemoNode.VARIABLE);
+        variables.put("XDG_DATA_HOME", data.toString());
+        variables.put("XDG_RUNTIME_DIR", runtime.toString());
+        Home home = new Home(variables);
+        Path kernels = DataFolder.of(real).resolve("kernels");
+        if (Files.exists(kernels)) {
+            Files.createSymbolicLink(
+                    DataFolder.createPrivate(DataFolder.of(home)).resolve("kernels"), kernels);
+        }
+        node =
+                new LocalNode(
+                        home,
+                        new Launcher(home).withParent(ProcessHandle.current().pid()),
+                        StartQueue.unlimited(),
+                        null);
+    }
+
+    /**
+     * Writes a ready snapshot.
+     *
+     * @param key of the plan; the snapshot is refused if its inputs change meanwhile
+     * @param folder must not exist; its parent receives the twin's files
+     * @param stalled is run if the twin has been idle for a while without being ready
+     */
+    static void save(TwinPlan plan, String key, Path folder, Runnable stalled)
+            throws UnsuitableException, IOException, InterruptedException {
+        Path runtime =
+                WorkFolder.make(
+                        Files.createDirectories(
+                                RuntimeFolder.of(plan.container().home()).path().resolve("twins")),
+                        "t");
+        try {
+            new Twin(plan, folder.resolveSibling("twin"), runtime).run(key, folder, stalled);
+        } finally {
+            CacheFolder.delete(runtime);
+        }
+    }
+
+    private void run(String key, Path folder, Runnable stalled)
+            throws UnsuitableException, IOException, InterruptedException {
+        StoredVm vm = create();
+        // This also ends every wait for a guest that does not answer.
+        Thread limit = Thread.startVirtualThread(() -> stopAfter(vm, LIMIT));
+        try (Readiness readiness = new Readiness(plan, node, vm)) {
+            node.start(vm.id(), _ -> {});
+            readiness.await(stalled);
+            node.call(vm.id(), new Operation.Pause());
+            Capture.save(node, vm, volumes, true, folder);
+            readiness.requireSelfContained();
+            if (!ReadyKey.of(plan, vm).equals(key)) {
+                throw new IOException("its files changed while it was starting");
+            }
+            // A guest that powers off leaves its translated code to the copies.
+            node.call(vm.id(), new Operation.Resume());
+            node.stop(vm.id(), StopOptions.KILL);
+        } catch (IOException | CommandException e) {
+            if (!limit.isAlive()) {
+                throw new UnsuitableException(
+                        "it was not ready after %d minutes".formatted(LIMIT.toMinutes()));
+            }
+            throw e;
+        } finally {
+            limit.interrupt();
+            stopAfter(vm, Duration.ZERO);
+        }
+    }
+
+    private void stopAfter(StoredVm vm, Duration delay) {
+        try {
+            Thread.sleep(delay);
+            node.stop(vm.id(), StopOptions.FORCE);
+        } catch (InterruptedException | CommandException e) {
+            DebugLog.ended(Twin.class, "the stop of a twin", e);
+        }
+    }
+
+    private StoredVm create() throws IOException {
+        List<DeviceConfig> devices = new ArrayList<>();
+        for (DeviceConfig device : plan.spec().devices()) {
+            if (device instanceof ShareConfig share && plan.isVolume(share)) {
+                volumes.add(share.at(node.volumes().create(share.tag(), Map.of()).folder()));
+                devices.add(volumes.getLast());
+            } else {
+                devices.add(device);
+            }
+        }
+        HealthCheckSpec health =
+                plan.health() instanceof HealthCheckSpec own
+                        ? new HealthCheckSpec(
+                                own.test(),
+                                own.shell(),
+                                own.user(),
+                                SECOND,
+                                own.timeout(),
+                                LIMIT.toNanos(),
+                                SECOND,
+                                own.retries())
+                        : HealthCheckSpec.DISABLED;
+        StoredVm original = plan.container().vm();
+        return node.create(
+                VmDefinition.of(plan.spec().with("t", plan.spec().guest(), devices))
+                        .withHealth(health)
+                        .withFolder(Path.of("/")),
+                VmStore.newId(),
+                draft -> {
+                    DiskConfig image = RootDisk.first(original.folder());
+                    RootDisk.ofVm(Path.of(image.location()), image.format(), draft.folder());
+                    ImageMetadata.write(ImageMetadata.ofVm(original.folder()), draft.folder());
+                    OutputLog.begin(draft);
+                    PendingFiles.copy(original, draft);
+                });
+    }
+}

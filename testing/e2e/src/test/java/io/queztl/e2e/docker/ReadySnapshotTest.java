@@ -1,0 +1,216 @@
+package io.queztl.e2e.docker;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.e2e.support.Queztl;
+import java.io.InputStream;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** Ready snapshots and checkpoints, through Docker's client. */
+class ReadySnapshotTest extends DockerFixture {
+    private static final String READY = "-l io.queztl.ready=true ";
+    private static final String RANDOM = "cat /proc/sys/kernel/random/uuid";
+
+    /** Prints a token that tells its starts apart, and serves it. */
+    private static final String SERVER =
+            RANDOM + " >/data/index.html; cat /data/index.html; echo up >&2; httpd -f -h /data";
+
+    /** Runs the client with arguments that have no spaces, and further ones. */
+    private String line(String words, String... more) throws Exception {
+        return done(Stream.concat(Stream.of(words.split(" +")), Stream.of(more))
+                        .toArray(String[]::new))
+                .strip();
+    }
+
+    private String run(String options, String script) throws Exception {
+        return line("run -d " + options, image, "sh", "-c", script);
+    }
+
+    private String exec(String container, String script) throws Exception {
+        return line("exec", container, "sh", "-c", script);
+    }
+
+    private String reason(String container) throws Exception {
+        return line("inspect -f {{.ReadySnapshot.Reason}}", container);
+    }
+
+    private String snapshot(String container) throws Exception {
+        assertThat(reason(container)).isEmpty();
+        return line("inspect -f {{.ReadySnapshot.Id}}", container);
+    }
+
+    private String page(String container) throws Exception {
+        try (InputStream in =
+                URI.create("http://" + line("port", container, "80")).toURL().openStream()) {
+            return new String(in.readAllBytes(), UTF_8).strip();
+        }
+    }
+
+    @Test
+    void copies_shareTheirStartAndNothingLater() throws Exception {
+        String first = run(READY + "-v /data -p 80", SERVER);
+        String token = page(first);
+        String key = snapshot(first);
+        exec(first, "echo private >/data/index.html; touch /private");
+
+        line("network create other");
+        String socket = own.done("docker", "--ready").strip();
+        long before = Instant.now().getEpochSecond();
+        List<Future<String>> starts = new ArrayList<>();
+        try (ExecutorService clients = Executors.newVirtualThreadPerTaskExecutor()) {
+            for (int i = 0; i < 3; i++) {
+                String words =
+                        "-H %s run -d -v /data -p 80 --network other -l session=%d --name copy%2$d"
+                                .formatted(socket, i);
+                starts.add(clients.submit(() -> line(words, image, "sh", "-c", SERVER)));
+            }
+        }
+        Set<String> random = new HashSet<>();
+        for (Future<String> start : starts) {
+            String copy = start.get();
+            assertThat(snapshot(copy)).isEqualTo(key);
+            assertThat(page(copy)).isEqualTo(token);
+            assertThat(docker("", "logs", copy))
+                    .isEqualTo(new Queztl.Result(0, token + "\n", "up\n"));
+            assertThat(random.add(exec(copy, RANDOM))).isTrue();
+            assertThat(Long.parseLong(exec(copy, "busybox date +%s")))
+                    .isGreaterThanOrEqualTo(before);
+            String address = line("inspect -f {{.NetworkSettings.Networks.other.IPAddress}}", copy);
+            String name = copy.substring(0, 12);
+            assertThat(
+                            exec(
+                                    copy,
+                                    "echo $HOSTNAME $(uname -n); cat /etc/hosts; ip addr; ls /; uname -n >/data/index.html"))
+                    .contains(name + " " + name, address + "\t" + name, "inet " + address + "/")
+                    .doesNotContain("private", "10.0.2.15");
+        }
+        assertThat(starts.get(1).get()).startsWith(exec("copy0", "wget -qO- http://copy1"));
+        assertThat(line("ps -aq")).hasLineCount(4);
+        line("rm -fv copy0 copy1 copy2");
+
+        // The first copy still reads the other files.
+        Files.writeString(folder.resolve("queztl/ready/" + key + "/volume0"), "damaged");
+        String fresh = run(READY + "-v /data -p 80", SERVER);
+        assertThat(snapshot(fresh)).isEqualTo(key);
+        assertThat(page(fresh)).isNotEqualTo(token);
+
+        assertThat(line("system df -v")).contains("ready-snapshot");
+        assertThat(own.done("prune", "-f", "ready")).contains(key.substring(0, 12));
+        assertThat(page(first)).isEqualTo("private");
+        line("restart", first);
+        assertThat(exec(first, "ls /")).contains("private");
+        assertThat(reason(first)).isEqualTo("it has run before");
+    }
+
+    /** Returns what a container has read at its start, and its token. */
+    private String inputs(String variable, String copied) throws Exception {
+        line(
+                "create --name reader -l io.queztl.ready=log:- -e V=%s -v %s/bound:/bound:ro"
+                        .formatted(variable, folder),
+                "ready-inputs",
+                "sh",
+                "-c",
+                "echo $V $(cat /bound/file /copied /built) $(" + RANDOM + "); sleep 1000");
+        line("cp", Files.writeString(folder.resolve("copied"), copied).toString(), "reader:/");
+        line("start reader");
+        assertThat(snapshot("reader")).isNotEmpty();
+        String log = line("logs reader");
+        line("rm -f reader");
+        return log;
+    }
+
+    private void build(String content) throws Exception {
+        Path context = Files.createDirectories(folder.resolve("context"));
+        Files.writeString(context.resolve("built"), content);
+        Files.writeString(context.resolve("Dockerfile"), "FROM " + image + "\nCOPY built /\n");
+        line("build -q -t ready-inputs " + context);
+    }
+
+    @Test
+    void changedInput_neverGetsAStaleSnapshot() throws Exception {
+        Path bound =
+                Files.writeString(
+                        Files.createDirectory(folder.resolve("bound")).resolve("file"), "a");
+        try {
+            build("a");
+            assertThat(inputs("a", "a")).startsWith("a aaa ").isEqualTo(inputs("a", "a"));
+            assertThat(inputs("b", "a")).startsWith("b aaa ");
+            assertThat(inputs("a", "b")).startsWith("a aba ");
+            FileTime time = Files.getLastModifiedTime(bound);
+            Files.setLastModifiedTime(Files.writeString(bound, "b"), time);
+            assertThat(inputs("a", "a")).startsWith("a baa ");
+            line("rmi ready-inputs");
+            build("b");
+            assertThat(inputs("a", "a")).startsWith("a bab ");
+        } finally {
+            docker("", "rmi", "-f", "ready-inputs");
+        }
+    }
+
+    @Test
+    void unsuitableContainer_startsAsUsualAndSaysWhy() throws Exception {
+        Path data = Files.createDirectory(folder.resolve("data"));
+        assertThat(reason(run(READY + "-v " + data + ":/data", SERVER)))
+                .isEqualTo("it has a writable bind at /data");
+        assertThat(reason(run(READY + "-v named:/data", SERVER)))
+                .contains("named or shared volume");
+        String job = run(READY, "exit 3");
+        assertThat(line("wait", job)).isEqualTo("3");
+        assertThat(reason(job)).contains("exited with status 3");
+        line("network create --internal both");
+        assertThat(
+                        reason(
+                                run(
+                                        READY + "--network both --name peer",
+                                        "httpd -f -p $(busybox hostname -i):80")))
+                .contains("binds port 80 to its own address");
+        assertThat(reason(run(READY + "--network both", "wget http://peer; httpd -f")))
+                .startsWith("it contacts peer");
+        assertThat(docker("", "create", "-l", "io.queztl.ready=soon", image).err())
+                .contains("invalid label io.queztl.ready=soon");
+    }
+
+    @Test
+    void checkpoint_returnsMemoryDiskAndAnonymousVolumes() throws Exception {
+        String write = "for f in /dev/shm/f /f /data/f /named/f; do echo -n %s >$f; done";
+        String read = "cat /dev/shm/f /f /data/f /named/f";
+        String options = "-v /data -v named:/named -p 80 --name ";
+        String elsewhere = " --checkpoint-dir " + folder.resolve("saved");
+        run(options + "web", SERVER);
+        exec("web", "until wget -qO- http://127.0.0.1; do sleep 0.1; done; " + write.formatted(1));
+        String token = page("web");
+        line("checkpoint create --leave-running web one");
+        assertThat(docker("", "checkpoint", "create", "web", "one").err())
+                .contains("already exists");
+        exec("web", write.formatted(2));
+        line("checkpoint create web two" + elsewhere);
+        assertThat(line("ps -q")).isEmpty();
+        assertThat(line("checkpoint ls web")).contains("one").doesNotContain("two");
+
+        line("start --checkpoint one web");
+        assertThat(exec("web", read)).isEqualTo("1112");
+        assertThat(line("logs web")).isEqualTo(page("web")).isEqualTo(token);
+        line("checkpoint rm web one");
+
+        line("create " + options + "second", image, "sh", "-c", SERVER);
+        assertThat(docker("", "start", "--checkpoint", "one", "second").err())
+                .contains("does not exist");
+        line("start --checkpoint two second" + elsewhere);
+        assertThat(exec("second", read)).isEqualTo("2222");
+        assertThat(page("second")).isEqualTo(token);
+    }
+}
