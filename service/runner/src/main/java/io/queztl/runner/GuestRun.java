@@ -176,14 +176,17 @@ final class GuestRun {
             }
             vm.flush();
             pipedStatus = streams.finish(outcome);
+            if (outcome instanceof Outcome.PoweredOff) {
+                translations.finish(listener.isDetached());
+            }
         } finally {
+            translations.close();
             memory.interrupt();
             if (memoryGuard != null) {
                 memoryGuard.interrupt();
             }
         }
         vm.finish();
-        translations.finish(!(outcome instanceof Outcome.PoweredOff));
         return ending(outcome, pipedStatus);
     }
 
@@ -213,8 +216,8 @@ final class GuestRun {
         restore();
         if (built.phase() != BuiltVm.Phase.PAUSED) {
             vm.restore();
-            translations.load();
         }
+        translations.load();
         boolean trial = KvmTrial.applies(built, spec);
         if (trial) {
             startVcpus(dropPrivileges);

@@ -223,7 +223,11 @@ public final class SoftwareAccelerator implements Accelerator {
         }
         made = vcpus;
         HostCode code = shared.hostCode;
-        boolean plain = check == Check.NONE && sight.dump() == null && peers == null;
+        boolean plain =
+                check == Check.NONE
+                        && sight.dump() == null
+                        && peers == null
+                        && !shared.unseenWrites;
         translated =
                 code != null && plain
                         ? new TranslatedCode(

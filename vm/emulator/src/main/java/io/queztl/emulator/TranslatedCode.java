@@ -1,12 +1,9 @@
 package io.queztl.emulator;
 
 import io.queztl.emulator.interpret.StoredCode;
-import java.io.BufferedOutputStream;
 import java.io.IOException;
-import java.io.OutputStream;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import org.jspecify.annotations.Nullable;
+import java.util.function.BooleanSupplier;
 
 /** The translated code of a VM, as a file that spares later processes the translation. */
 public final class TranslatedCode {
@@ -16,34 +13,28 @@ public final class TranslatedCode {
         this.code = code;
     }
 
-    /**
-     * Names the files that may suit the VM, among those that this build has written.
-     *
-     * @return null if the VM has no 64-bit kernel, or not yet
-     */
-    public @Nullable String key() {
-        return code.key();
+    /** See {@link StoredCode#start}. */
+    public String start() {
+        return code.start();
     }
 
-    /**
-     * Uses a file from now on. It holds machine code, so it must come from a trusted place. The
-     * vCPUs must have their state, and must not have run.
-     *
-     * @throws IOException if it is damaged
-     */
-    public void open(Path file) throws IOException {
-        code.open(file);
+    /** Uses the archive in a folder. It holds machine code, so the folder must be trusted. */
+    public void open(Path folder, String key) throws IOException {
+        code.open(folder, key);
     }
 
-    /** Whether the open file has turned out to be that of another kernel. */
-    public boolean isUseless() {
-        return code.isUseless();
+    /** Stops using it. */
+    public void close() throws IOException {
+        code.close();
     }
 
-    /** Translates all code that the VM has decoded into a file. The guest may run meanwhile. */
-    public void write(Path file) throws IOException {
-        try (OutputStream out = new BufferedOutputStream(Files.newOutputStream(file), 1 << 16)) {
-            code.write(out);
-        }
+    /** See {@link StoredCode#collect}. */
+    public int collect() {
+        return code.collect();
+    }
+
+    /** See {@link StoredCode#write}. */
+    public boolean write(Path folder, String key, BooleanSupplier goOn) throws IOException {
+        return code.write(folder, key, goOn);
     }
 }

@@ -8,35 +8,54 @@ import io.queztl.base.files.Home;
 import io.queztl.emulator.TranslatedCode;
 import io.queztl.store.snapshot.WarmStore;
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
-import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps a VM's translated code in the cache, for the warm starts, restores and forks of the same
- * booted kernel. Snapshots do not hold it, because they may come from anyone, and it runs
- * unchecked.
+ * Keeps translated code in the cache, for later VMs that run the same pages. Snapshots do not hold
+ * it, because they may come from anyone, and it runs unchecked.
  *
- * <p>A restored VM that finds none writes it when it ends, or after a few seconds. So does a VM of
- * which a snapshot is taken. Any failure only means that later VMs translate for themselves.
+ * <p>A thread adds the VM's new code after some seconds, after a minute, when a snapshot is taken,
+ * and when the guest has powered off. Any failure only means that later VMs translate for
+ * themselves.
  */
-public final class TranslationCache {
-    private static final String FILE = "translations";
+public final class TranslationCache implements AutoCloseable {
+    /** By then a server has started, and then it has served its first clients. */
+    private static final long[] PAUSE_SECONDS = {8, 60};
 
-    /** By then a server has started. */
-    private static final Duration SETTLED = Duration.ofSeconds(8);
+    /** How long the process stays for the writer: in the background, and if its user waits. */
+    private static final Duration DETACHED = Duration.ofSeconds(4),
+            ATTACHED = Duration.ofMillis(400);
+
+    /** Fewer new blocks cost the next VM less than their storing costs this one. */
+    private static final int LEAST_BLOCKS = 3000;
+
+    private static final long FREE_BYTES = 1L << 30;
 
     private final WarmStore store;
     private final @Nullable TranslatedCode code;
 
-    /** Ends the writer's wait: with true to write at once, with false to write nothing. */
-    private final CompletableFuture<Boolean> due = new CompletableFuture<>();
+    /** Ends the writer's pause. */
+    private final Semaphore due = new Semaphore(0);
 
-    private @Nullable Thread writer; // guarded by this
-    private volatile boolean opened;
+    /** Opens when the writer has ended; null if none was started. */
+    private @Nullable CountDownLatch written;
+
+    /**
+     * Whether the guest's memory must no longer be read, and the blocks that were taken from it.
+     */
+    private boolean closed; // guarded by this
+
+    private int blocks; // guarded by this
+
+    private volatile long deadline = System.nanoTime() + Long.MAX_VALUE / 2;
 
     /** For the one VM of an accelerator. */
     public TranslationCache(Home home, SelectedAccelerator accelerator) {
@@ -44,86 +63,125 @@ public final class TranslationCache {
         code = accelerator.translatedCode();
     }
 
-    private @Nullable String key() throws IOException {
-        String own = code == null ? null : code.key();
-        return own == null ? null : FILE + "\n" + FileIdentity.ofProgram() + own;
-    }
-
-    /** To be called when the vCPUs have their state, and have not run. */
+    /** To be called when the vCPUs have their state, and are not running. */
     public void load() {
+        TranslatedCode own = code;
+        if (own == null) {
+            return;
+        }
         try {
-            String key = key();
-            if (code == null || key == null) {
-                return;
-            }
-            Path found = store.find(key);
-            if (found != null) {
-                open(code, key, found.resolve(FILE));
-            }
-            if (!opened) {
-                startWriter();
+            String key = "translations\n" + FileIdentity.ofProgram() + own.start();
+            CountDownLatch done = new CountDownLatch(1);
+            Thread.ofPlatform()
+                    .daemon()
+                    .name("queztl-translations")
+                    .start(() -> writeWhenDue(own, key, done));
+            written = done;
+            if (store.find(key) instanceof Path folder) {
+                own.open(folder, key);
             }
         } catch (IOException | CommandException e) {
             DebugLog.ended(TranslationCache.class, "the loading of translations", e);
         }
     }
 
-    private void open(TranslatedCode into, String key, Path file) {
-        try {
-            into.open(file);
-            opened = true;
-        } catch (IOException e) {
-            store.discard(key);
-        }
-    }
-
-    /** Writes the translations in the background, unless the cache has some for this kernel. */
+    /** Adds the new translations in the background. */
     public void keep() {
-        if (code != null && !opened) {
-            startWriter();
-            due.complete(true);
-        }
+        due.release();
     }
 
-    private synchronized void startWriter() {
-        if (writer == null) {
-            writer = Thread.ofPlatform().daemon().name("queztl-translations").start(this::write);
-        }
-    }
-
-    private void write() {
+    private void writeWhenDue(TranslatedCode own, String key, CountDownLatch done) {
         try {
-            boolean wanted =
-                    due.completeOnTimeout(true, SETTLED.toMillis(), TimeUnit.MILLISECONDS).join();
-            String key = wanted ? key() : null;
-            if (code != null && key != null && store.find(key) == null) {
-                store.keep(key, folder -> code.write(Files.createDirectory(folder).resolve(FILE)));
+            int pauses = 0;
+            for (boolean last = false; !last; ) {
+                if (pauses == PAUSE_SECONDS.length) {
+                    due.acquire();
+                } else if (!due.tryAcquire(PAUSE_SECONDS[pauses], TimeUnit.SECONDS)) {
+                    pauses++;
+                }
+                boolean enough;
+                synchronized (this) {
+                    last = closed;
+                    enough = (closed ? blocks : own.collect()) >= LEAST_BLOCKS;
+                }
+                if (enough && hasTime()) {
+                    write(own, key);
+                }
             }
         } catch (IOException | InterruptedException | RuntimeException e) {
             DebugLog.ended(TranslationCache.class, "the caching of translations", e);
+        } finally {
+            done.countDown();
+        }
+    }
+
+    private boolean hasTime() {
+        return System.nanoTime() - deadline < 0;
+    }
+
+    private void write(TranslatedCode own, String key) throws IOException, InterruptedException {
+        if (store.find(key) == null) {
+            store.keep(key, Files::createDirectory);
+        }
+        Path folder = store.find(key);
+        if (folder == null || folder.toFile().getUsableSpace() < FREE_BYTES) {
+            return;
+        }
+        // Closing any channel of a file releases the lock of the whole process.
+        synchronized (TranslationCache.class) {
+            try (FileChannel lock =
+                    FileChannel.open(
+                            folder.resolve("lock"),
+                            StandardOpenOption.CREATE,
+                            StandardOpenOption.WRITE)) {
+                if (lock.tryLock() != null && !own.write(folder, key, this::hasTime)) {
+                    store.discard(key); // the programs that are still in use fill the next one
+                }
+            }
         }
     }
 
     /**
-     * To be called when the VM has ended, before its memory is closed.
+     * Adds the new translations of a VM that has ended. The process waits for that when it exits.
      *
-     * @param stopped whether it was ended from outside, so that the user is waiting
+     * @param detached whether the end has been reported, so that no user waits for the process
      */
-    public void finish(boolean stopped) throws InterruptedException {
-        due.complete(!stopped);
-        Thread started;
-        synchronized (this) {
-            started = writer;
+    public synchronized void finish(boolean detached) {
+        if (code != null && written != null && !closed) {
+            blocks = code.collect();
+            end(detached ? DETACHED : ATTACHED);
         }
-        if (started != null) {
-            started.join();
+    }
+
+    /** To be called before the VM's memory is closed. */
+    @Override
+    public synchronized void close() throws IOException {
+        if (!closed) {
+            end(Duration.ZERO);
         }
-        try {
-            if (opened && code != null && code.isUseless() && key() instanceof String key) {
-                store.discard(key);
+        if (code != null) {
+            code.close();
+        }
+    }
+
+    private void end(Duration grace) {
+        closed = true;
+        deadline = System.nanoTime() + grace.toNanos();
+        due.release();
+        if (written instanceof CountDownLatch done) {
+            try {
+                Runtime.getRuntime().addShutdownHook(new Thread(() -> await(done, grace)));
+            } catch (IllegalStateException e) {
+                DebugLog.ended(TranslationCache.class, "the wait for translations", e);
             }
-        } catch (IOException | CommandException e) {
-            DebugLog.ended(TranslationCache.class, "the removal of translations", e);
+        }
+    }
+
+    private static void await(CountDownLatch done, Duration grace) {
+        try {
+            boolean _ = done.await(grace.plusSeconds(1).toMillis(), TimeUnit.MILLISECONDS);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
         }
     }
 }

@@ -26,6 +26,8 @@ import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
+import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
@@ -74,6 +76,24 @@ class WarmStartTest {
     private List<Path> kept() throws IOException {
         try (var files = Files.walk(folder.resolve("queztl/warm"))) {
             return files.filter(file -> file.endsWith("memory")).toList();
+        }
+    }
+
+    /** Boots a guest, and returns how many regions it has loaded. */
+    private long storedRegions() throws Exception {
+        String text = run("--accel=software", "--stats=json", "--exec", "echo sum $((6 * 7))");
+        assertThat(text).contains("sum 42");
+        return Long.parseLong(text.replaceFirst("(?s).*\"stored\":(\\d+).*", "$1"));
+    }
+
+    @Test
+    @EnabledOnOs(architectures = "amd64")
+    @DisabledIfSystemProperty(named = "queztl.cpu.mode", matches = "interpreter|translator|mixed")
+    void laterBoots_loadStoredTranslations() throws Exception {
+        assertThat(storedRegions()).isZero();
+        // On a busy host, a run may exit before it has stored anything.
+        for (int boots = 1; storedRegions() == 0; boots++) {
+            assertThat(boots).isLessThan(10);
         }
     }
 

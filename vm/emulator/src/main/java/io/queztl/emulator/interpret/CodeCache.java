@@ -6,7 +6,6 @@ import io.queztl.emulator.decode.Decoder;
 import io.queztl.emulator.decode.Insn;
 import io.queztl.emulator.instrumentation.InvalidationReason;
 import io.queztl.emulator.machinecode.CodePageMap;
-import io.queztl.emulator.machinecode.Frame;
 import io.queztl.emulator.machinecode.HostCode;
 import io.queztl.emulator.machinecode.HostRegion;
 import io.queztl.emulator.mmu.RemotePages;
@@ -41,6 +40,9 @@ public final class CodeCache {
 
     /** Pages with blocks at most, so that a guest that jumps everywhere costs no more either. */
     private static final int MAX_PAGES = 1 << 17;
+
+    /** Searches for the stored region of a page that keeps changing. */
+    private static final int MAX_SEARCHES = 8;
 
     /** What one vCPU decodes with. */
     static final class Workspace {
@@ -99,7 +101,7 @@ public final class CodeCache {
     /** Makes machine code of the host of blocks, or null. */
     final @Nullable HotMachineCode hotMachineCode;
 
-    /** Set before any vCPU runs, if the VM has stored translations. */
+    /** Set while no vCPU runs, if the VM uses stored translations. */
     @Nullable StoredCode storedCode;
 
     /** Null unless host devices write the guest's memory. */
@@ -165,6 +167,8 @@ public final class CodeCache {
         int before = translated.get();
         synchronized (page) {
             page.generation++;
+            page.patched = true;
+            page.sought = false;
             if (page.stored == null && !page.isEmpty() && page.isFree(physical, bytes)) {
                 return false;
             }
@@ -174,7 +178,8 @@ public final class CodeCache {
             page.tails.removeIf(b -> dropIfWritten(b, physical, end));
             page.markAgain();
             if (page.isEmpty()) {
-                page.sought = false;
+                page.patched = false;
+                page.searches = 0;
                 page.copy = null;
                 unwatch(physical);
             }
@@ -316,23 +321,23 @@ public final class CodeCache {
      * up.
      */
     private void useStored(Cpu c, StoredCode stored, CodePage page, long generation, Block b) {
-        HostRegion region;
         synchronized (page) {
             if (page.generation != generation || page.dropped) {
                 return;
             }
-            if (!page.sought) {
+            HostRegion region = page.stored;
+            if ((region == null ? !page.sought : !region.valid()) && page.searches < MAX_SEARCHES) {
                 page.sought = true;
-                page.stored = stored.find(c, page.physical);
+                page.searches++;
+                region = stored.find(c, page.physical);
+                page.stored = region;
             }
-            region = page.stored;
-        }
-        Frame frame = c.mem.frame();
-        if (region != null && region.valid() && frame != null) {
-            region.announce(frame, page.physical);
-            int part = region.part((int) (b.physical() - page.physical));
-            if (part >= 0) {
+            int part = region == null ? -1 : region.part((int) (b.physical() - page.physical));
+            if (region != null && part >= 0) {
                 b.host = new HostEntry(region, part);
+            } else {
+                page.grown = true;
+                page.grownInUserMode = c.cpl == 3;
             }
         }
     }

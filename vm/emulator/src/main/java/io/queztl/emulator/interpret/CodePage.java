@@ -26,12 +26,19 @@ final class CodePage {
     /** Changes when the page is written. */
     volatile long generation;
 
-    /**
-     * Its region from {@link StoredCode}, which any write invalidates; whether one was looked for.
-     */
+    /** Its region from {@link StoredCode}, which any write invalidates. */
     @Nullable HostRegion stored;
 
+    /** Whether one was looked for since the last write, and how many times in all. */
     boolean sought;
+
+    int searches;
+
+    /** It was written while it had blocks, as the pages of a JIT compiler are. */
+    boolean patched;
+
+    /** It has got a block that {@link StoredCode} lacks; whether that ran in user mode. */
+    boolean grown, grownInUserMode;
 
     /** What its blocks were decoded from; null unless {@link CodeCopies} keeps that. */
     byte @Nullable [] copy;
@@ -50,10 +57,6 @@ final class CodePage {
     CodePage(long physical, long rank) {
         this.rank = rank;
         this.physical = physical;
-    }
-
-    boolean isOfUser() {
-        return rank < 0;
     }
 
     boolean isEmpty() {

@@ -38,8 +38,8 @@ public final class Interpreter {
     /** Instructions after which a hypervisor that lets no interrupt in is not waited for. */
     private static final int PATIENCE = 100_000;
 
-    /** Instructions after which a vCPU counts as busy; a boot takes half as many. */
-    private static final long BUSY = 800_000_000;
+    /** Instructions, or those of user mode, after which a vCPU counts as busy; a boot has fewer. */
+    private static final long BUSY = 1_500_000_000, BUSY_USER = 30_000_000;
 
     private static final VcpuExit KICKED = new VcpuExit.Kicked();
     private static final VcpuExit HALTED = new VcpuExit.Halted();
@@ -597,7 +597,7 @@ public final class Interpreter {
         }
         noteWrites();
         JvmCompilers.look(c);
-        if (!busy && c.instructions > BUSY) {
+        if (!busy && (c.instructions > BUSY || c.counters.userInstructions > BUSY_USER)) {
             becomeBusy();
         }
         if (nativeCpu != null) {

@@ -15,8 +15,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * programs.
  */
 public final class JvmCompilers {
-    /** A boot interprets 3.6 million instructions. */
-    private static final long BOOT = 4_000_000;
+    /** A boot interprets up to 4.2 million instructions. */
+    private static final long BOOT = 4_700_000;
 
     /**
      * A few seconds of instructions in any execution mode; beyond that, C2 is enabled even if the

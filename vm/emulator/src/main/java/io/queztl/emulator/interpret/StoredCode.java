@@ -1,10 +1,8 @@
 package io.queztl.emulator.interpret;
 
-import io.queztl.emulator.bytecode.Part;
 import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.cpu.Shared;
 import io.queztl.emulator.decode.Decoder;
-import io.queztl.emulator.decode.Insn;
 import io.queztl.emulator.machinecode.ArchiveWriter;
 import io.queztl.emulator.machinecode.HostCode;
 import io.queztl.emulator.machinecode.HostRegion;
@@ -12,33 +10,39 @@ import io.queztl.emulator.machinecode.RegionArchive;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.machine.memory.SecondStage;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.BitSet;
-import java.util.Comparator;
-import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lets a VM's translations outlive its process: writes the decoded 64-bit code into a {@link
- * RegionArchive}, and gives a restored VM the regions of the pages that it runs.
+ * Lets a VM's translations outlive its process: gives it the regions of a {@link RegionArchive} for
+ * the pages that it runs, and adds the 64-bit code that was missing there.
  */
 public final class StoredCode {
     private static final int PAGE = SecondStage.PAGE_SIZE;
     private static final int CODE_SIZE = 8;
 
-    /** Blocks of one page at most; overlapping ones could make a region of any size. */
-    private static final int MAX_INSTRUCTIONS = 3000;
+    /** For the predictor: so many instructions are loaded in the time that one is decoded. */
+    private static final int LOADS_PER_DECODING = 3;
+
+    /** Bounds the heap that {@link #collect} takes. */
+    private static final int MAX_COLLECTED = 8192;
+
+    /** A copy of a page, and the offsets of its new blocks. The copy may be newer than those. */
+    private record NewCode(byte[] page, BitSet offsets, BitSet hot) {}
+
+    private record Source(RegionArchive archive, RegionArchive.BlockDecoder decoder) {}
 
     private final Shared shared;
     private final HostCode code;
     private final Cpu first;
-    private volatile @Nullable RegionArchive archive;
+    private final Queue<NewCode> collected = new ConcurrentLinkedQueue<>();
 
-    /** Pages of the kernel that were looked up in the archive, and those that were found. */
-    private int sought, found; // guarded by this
+    private volatile @Nullable Source source;
 
     /**
      * @param first any vCPU of the VM
@@ -50,59 +54,47 @@ public final class StoredCode {
     }
 
     /**
-     * Names the archives that may suit the VM: those of the same features, whose kernel has the
-     * same entry point. Linux patches most of its pages differently for one vCPU and for several.
+     * Starts to note new code. The vCPUs must have their state, and must not be running.
      *
-     * @return null if the VM has no 64-bit kernel, or not yet
+     * @return what the VM's machine code depends on, besides the build
      */
-    public @Nullable String key() {
-        long entry = first.msrs.lstar;
-        return entry == 0
-                ? null
-                : "host %s\nguest %s\nentry %s%s\n"
-                        .formatted(
-                                HostCode.describeHost(),
-                                first.cpuid.features(),
-                                Long.toHexString(entry),
-                                shared.smp ? " for several vCPUs" : "");
+    public String start() {
+        shared.codeCache.storedCode = this;
+        return "host " + HostCode.describeHost() + "\nguest " + first.cpuid.features() + "\n";
     }
 
-    /** Uses an archive from now on; no vCPU may have run. */
-    public void open(Path file) throws IOException {
+    /** Uses an archive from now on. */
+    public void open(Path folder, String key) throws IOException {
+        source = new Source(new RegionArchive(folder, key), newDecoder());
+    }
+
+    /** Stops using it. */
+    public void close() throws IOException {
+        if (source instanceof Source from) {
+            from.archive.close();
+        }
+    }
+
+    private RegionArchive.BlockDecoder newDecoder() {
         CodeCache.Workspace workspace =
                 new CodeCache.Workspace(new Decoder(first.cpuid.features()));
-        archive =
-                RegionArchive.open(
-                        file,
-                        code,
-                        (page, offset) -> {
-                            synchronized (workspace) {
-                                return workspace.decodeWithin(page, offset, CODE_SIZE);
-                            }
-                        });
-        shared.codeCache.storedCode = this;
-    }
-
-    /**
-     * Whether the open archive has lacked most of the kernel's pages, so that it is another
-     * kernel's.
-     */
-    public synchronized boolean isUseless() {
-        return found < sought / 4;
+        return (page, offset) -> {
+            synchronized (workspace) {
+                return workspace.decodeWithin(page, offset, CODE_SIZE);
+            }
+        };
     }
 
     /** Returns the stored region for the present content of a page, or null. */
     @Nullable HostRegion find(Cpu c, long physical) {
-        RegionArchive from = archive;
-        HostRegion region = from == null ? null : from.find(read(physical), physical);
-        if (c.cpl == 0) {
-            synchronized (this) {
-                sought++;
-                found += region == null ? 0 : 1;
-            }
-        }
+        Source from = source;
+        HostRegion region =
+                from == null
+                        ? null
+                        : from.archive.load(read(physical), physical, code, from.decoder);
         if (region != null) {
             c.counters.storedRegions++;
+            c.counters.userDecoded += c.cpl == 3 ? region.size() / LOADS_PER_DECODING : 0;
         }
         return region;
     }
@@ -116,53 +108,63 @@ public final class StoredCode {
         return page;
     }
 
-    /** Writes an archive. The guest may run meanwhile. */
-    public void write(OutputStream out) throws IOException {
-        CodeCache.Workspace workspace =
-                new CodeCache.Workspace(new Decoder(first.cpuid.features()));
-        ArchiveWriter writer = new ArchiveWriter(code, out);
-        List<CodePage> pages = shared.codeCache.pages();
-        pages.sort(
-                Comparator.<CodePage, Boolean>comparing(CodePage::isOfUser)
-                        .thenComparingLong(page -> page.rank));
-        for (CodePage page : pages) {
-            if (writer.isFull()) {
-                break;
-            }
-            BitSet offsets = offsets(page);
-            if (!offsets.isEmpty()) {
-                // Only the offsets are taken over: a copy may be newer than the blocks.
-                byte[] content = read(page.physical);
-                writer.add(content, parts(workspace, content, offsets));
-            }
-        }
-        writer.finish();
-    }
-
-    private static BitSet offsets(CodePage page) {
-        BitSet offsets = new BitSet(PAGE);
-        synchronized (page) {
-            page.forEach(b -> {
-                if ((b.key & 3) == Block.sizeCode(CODE_SIZE)) {
-                    offsets.set((int) b.physical() & PAGE - 1);
+    /**
+     * Copies the pages that have got new code since the last call. The guest may run meanwhile.
+     *
+     * @return how many blocks wait for {@link #write}
+     */
+    public int collect() {
+        int pages = collected.size();
+        for (CodePage page : shared.codeCache.pages()) {
+            synchronized (page) {
+                // Generated code differs in each run; a kernel patches itself in the same way.
+                if (page.grown
+                        && !(page.patched && page.grownInUserMode)
+                        && pages++ < MAX_COLLECTED) {
+                    page.grown = false;
+                    collect(page);
                 }
-            });
-        }
-        return offsets;
-    }
-
-    private static List<Part> parts(CodeCache.Workspace workspace, byte[] content, BitSet offsets) {
-        List<Part> parts = new ArrayList<>();
-        int count = 0;
-        for (int at = offsets.nextSetBit(0);
-                at >= 0 && count < MAX_INSTRUCTIONS;
-                at = offsets.nextSetBit(at + 1)) {
-            Insn[] insns = workspace.decodeWithin(content, at, CODE_SIZE);
-            if (insns.length != 0) {
-                parts.add(new Part(at, insns, insns[insns.length - 1].end));
-                count += insns.length;
             }
         }
-        return parts;
+        int blocks = 0;
+        for (NewCode each : collected) {
+            blocks += each.offsets.cardinality();
+        }
+        return blocks;
+    }
+
+    private void collect(CodePage page) {
+        BitSet offsets = new BitSet(PAGE);
+        BitSet hot = new BitSet(PAGE);
+        HostRegion stored = page.stored;
+        page.forEach(b -> {
+            int offset = (int) b.physical() & PAGE - 1;
+            if ((b.key & 3) == Block.sizeCode(CODE_SIZE)
+                    && b.secondPage < 0
+                    && (stored == null || stored.part(offset) < 0)) {
+                offsets.set(offset);
+                hot.set(offset, b.host != null);
+            }
+        });
+        if (!offsets.isEmpty()) {
+            collected.add(new NewCode(read(page.physical), offsets, hot));
+        }
+    }
+
+    /**
+     * Translates the collected code into an archive. The VM may be running, or closed.
+     *
+     * @param goOn asked before each page
+     * @return false if the archive is full
+     */
+    public boolean write(Path folder, String key, BooleanSupplier goOn) throws IOException {
+        try (ArchiveWriter writer = new ArchiveWriter(folder, key, code, newDecoder())) {
+            while (!writer.isFull()
+                    && goOn.getAsBoolean()
+                    && collected.poll() instanceof NewCode next) {
+                writer.add(next.page, next.offsets, next.hot);
+            }
+            return !writer.isFull();
+        }
     }
 }

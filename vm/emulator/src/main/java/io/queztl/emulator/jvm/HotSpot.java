@@ -119,6 +119,8 @@ public final class HotSpot {
         set("MaxInlineSize", 35);
         set("FreqInlineSize", 100);
         set("InlineSmallCode", 1000);
+        // C1 would otherwise call the accessors of RawMemory that take two longs.
+        set("C1InlineStackLimit", 10);
     }
 
     private static void set(String flag, long value) {

@@ -1,101 +1,148 @@
 package io.queztl.emulator.machinecode;
 
 import io.queztl.emulator.bytecode.Part;
+import io.queztl.emulator.decode.Insn;
+import java.io.Closeable;
 import java.io.IOException;
-import java.io.OutputStream;
-import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
+import java.io.RandomAccessFile;
+import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
+import java.util.HashMap;
 import java.util.List;
-import java.util.stream.IntStream;
-import java.util.stream.LongStream;
+import java.util.Map;
 
-/** Translates pages of guest code into a {@link RegionArchive}, one region for each. */
-public final class ArchiveWriter {
+/**
+ * Translates pages of guest code, one region for each, and appends them to a {@link RegionArchive}.
+ * The caller excludes other writers. Nothing is synced: readers skip a record that was lost.
+ */
+public final class ArchiveWriter implements Closeable {
+    /** Of one page; overlapping blocks could make a region of any size. */
+    private static final int MAX_INSTRUCTIONS = 3000;
+
+    /** A page is stored again once it has a new block, or a hot one, for so many stored ones. */
+    private static final int GROWTH = 6, HOT_GROWTH = 48;
+
+    private final Path folder;
     private final HostCode code;
+    private final RegionArchive.BlockDecoder decoder;
     private final RegionWriter writer;
     private final Rule.Book rules = new Rule.Book(HostCode.hostFeatures());
-    private final OutputStream out;
+    private final RandomAccessFile out;
+    private final RegionArchive archive;
 
-    /** For each page its checksum in the upper half, and its record's offset in the lower. */
-    private final LongStream.Builder index = LongStream.builder();
+    /** The offsets of the new records, by their pages' hashes. */
+    private final Map<Integer, Integer> added = new HashMap<>();
 
-    private int regions;
-    private int position;
-    private int written;
-
-    /** Starts an archive for VMs whose machine code is like this one's. */
-    public ArchiveWriter(HostCode code, OutputStream out) {
+    /** Opens or starts the archive in a folder, for VMs whose machine code is like this one's. */
+    public ArchiveWriter(Path folder, String key, HostCode code, RegionArchive.BlockDecoder decoder)
+            throws IOException {
+        this.folder = folder;
         this.code = code;
-        this.out = out;
+        this.decoder = decoder;
         writer = code.newWriter();
-        position = code.start();
+        out = new RandomAccessFile(folder.resolve(RegionArchive.FILE).toFile(), "rw");
+        try {
+            archive = new RegionArchive(folder, key);
+        } catch (IOException e) {
+            out.close();
+            throw e;
+        }
     }
 
-    /** Whether more pages would be too many. */
-    public boolean isFull() {
-        return position > RegionArchive.MAX_CODE - HostCode.RESERVE;
+    /** Whether another page might not fit. */
+    public boolean isFull() throws IOException {
+        return out.length() > RegionArchive.MAX_BYTES - HostCode.RESERVE;
     }
 
     /**
-     * Adds a page.
+     * Adds 64-bit blocks to those that are stored for a page, if that is worth a new record.
      *
-     * @param parts 64-bit code that was decoded from these bytes, in order of their addresses
+     * @param offsets where they begin
+     * @param hot those of them that have run often
      */
-    public void add(byte[] page, List<Part> parts) throws IOException {
-        // The x87's pointers need more of a region than an archive has.
-        List<Part> kept =
-                parts.stream()
-                        .filter(p ->
-                                Arrays.stream(p.insns()).noneMatch(i -> rules.of(i).setsPointers))
-                        .toList();
-        if (kept.isEmpty()) {
+    public void add(byte[] page, BitSet offsets, BitSet hot) throws IOException {
+        int[] stored = archive.offsets(page);
+        BitSet all = (BitSet) offsets.clone();
+        BitSet newHot = (BitSet) hot.clone();
+        for (int offset : stored) {
+            all.set(offset);
+            newHot.clear(offset);
+        }
+        if (newHot.cardinality() * HOT_GROWTH <= stored.length
+                && (all.cardinality() - stored.length) * GROWTH <= stored.length) {
             return;
         }
-        HostRegion r = writer.write(code, regions++, position, kept, new int[kept.size()]);
-        int[] returnedTo =
-                IntStream.range(0, kept.size()).map(n -> r.returnedTo[n] ? 1 : 0).toArray();
-        int[] head = {
-            r.number, position, writer.length(), r.size(), kept.size(), r.lowest, r.highest
-        };
-        int length =
-                RegionArchive.RECORD_HEAD
-                        + page.length
-                        + Integer.BYTES * (head.length + 3 * (r.size() + kept.size()))
-                        + writer.length();
-        ByteBuffer record = ByteBuffer.allocate(length).order(ByteOrder.LITTLE_ENDIAN);
-        record.position(RegionArchive.RECORD_HEAD).put(page);
-        for (int[] numbers :
-                List.of(
-                        head,
-                        r.distance,
-                        r.after,
-                        r.resume,
-                        r.entries,
-                        r.entryDistance,
-                        returnedTo)) {
-            record.asIntBuffer().put(numbers);
-            record.position(record.position() + Integer.BYTES * numbers.length);
+        List<Part> parts = parts(page, all);
+        if (parts.size() > stored.length) {
+            HostRegion r = writer.write(code, 0, 0, parts, new int[parts.size()]);
+            r.announced = enteredFromOutside(parts);
+            long end = out.length();
+            out.seek(end);
+            out.write(archive.encode(page, r, writer));
+            added.put(ArchiveIndex.hash(page), (int) end);
         }
-        record.put(writer.code(), 0, writer.length());
-        record.putInt(0, length)
-                .putInt(
-                        Integer.BYTES,
-                        RegionArchive.checksum(record.array(), RegionArchive.RECORD_HEAD));
-        index.add((long) RegionArchive.checksum(page, 0) << Integer.SIZE | written);
-        out.write(record.array());
-        written += length;
-        position += writer.length() + 63 & -64;
     }
 
-    /** Writes the index and the trailer. */
-    public void finish() throws IOException {
-        ByteBuffer end =
-                ByteBuffer.allocate(Long.BYTES * regions + RegionArchive.TRAILER)
-                        .order(ByteOrder.LITTLE_ENDIAN);
-        index.build().sorted().forEach(end::putLong);
-        end.putInt(regions).putInt(code.start()).putInt(position);
-        end.putInt(RegionArchive.checksum(Arrays.copyOf(end.array(), end.position()), 0));
-        out.write(end.array());
+    private List<Part> parts(byte[] page, BitSet offsets) {
+        List<Part> parts = new ArrayList<>();
+        int count = 0;
+        for (int at = offsets.nextSetBit(0);
+                at >= 0 && count < MAX_INSTRUCTIONS;
+                at = offsets.nextSetBit(at + 1)) {
+            Insn[] insns = decoder.decode(page, at);
+            if (insns.length != 0 && !setsX87Pointers(insns)) {
+                parts.add(new Part(at, insns, insns[insns.length - 1].end));
+                count += insns.length;
+            }
+        }
+        return parts;
+    }
+
+    /** Those need more of a region than an archive has. */
+    private boolean setsX87Pointers(Insn[] insns) {
+        for (Insn i : insns) {
+            if (rules.of(i).setsPointers) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Returns the numbers of the parts that calls return to, or that no other one leads to. */
+    private static int[] enteredFromOutside(List<Part> parts) {
+        BitSet inner = new BitSet();
+        BitSet returnedTo = new BitSet();
+        for (Part p : parts) {
+            if (p.calls()) {
+                returnedTo.set(p.next());
+            } else if (p.fallsThrough()) {
+                inner.set(p.next());
+            }
+            if (p.jumps() && p.target() >= 0 && p.target() < RegionArchive.PAGE) {
+                inner.set(p.target());
+            }
+        }
+        inner.andNot(returnedTo);
+        int[] numbers = new int[parts.size()];
+        int count = 0;
+        for (int n = 0; n < numbers.length; n++) {
+            if (!inner.get(parts.get(n).distance())) {
+                numbers[count++] = n;
+            }
+        }
+        return Arrays.copyOf(numbers, count);
+    }
+
+    /** Publishes the pages that were added. */
+    @Override
+    public void close() throws IOException {
+        try (out;
+                archive) {
+            if (!added.isEmpty()) {
+                archive.index.write(folder, added);
+            }
+        }
     }
 }

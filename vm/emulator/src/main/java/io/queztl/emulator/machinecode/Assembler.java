@@ -51,11 +51,17 @@ public final class Assembler {
 
     private int jumpCount;
 
+    /** Positions of the displacements that {@link #toRoutine} has written. */
+    private int[] routineCalls = new int[256];
+
+    private int routineCallCount;
+
     /** Starts anew. */
     public void clear() {
         length = 0;
         labelCount = 0;
         jumpCount = 0;
+        routineCallCount = 0;
     }
 
     /** Bytes so far. */
@@ -277,7 +283,16 @@ public final class Assembler {
     /** CALL (E8) or JMP (E9) to a position before or behind the code, counted from its start. */
     public void toRoutine(int opcode, int position) {
         int8(opcode);
+        if (routineCallCount == routineCalls.length) {
+            routineCalls = Arrays.copyOf(routineCalls, 2 * routineCallCount);
+        }
+        routineCalls[routineCallCount++] = length;
         int32(position - length - 4);
+    }
+
+    /** Returns the positions of the displacements that change when the code is moved. */
+    int[] routineCalls() {
+        return Arrays.copyOf(routineCalls, routineCallCount);
     }
 
     /** JMP, CALL or PUSH (opcode extension 4, 2 or 6) of an address in the frame. */

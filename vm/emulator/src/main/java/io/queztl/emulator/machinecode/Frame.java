@@ -8,6 +8,7 @@ import io.queztl.machine.memory.GuestMemory;
 import io.queztl.machine.memory.RamRegion;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /**
  * The machine code's view of a vCPU in one context of its MMU: memory outside the JVM's heap that
@@ -137,6 +138,12 @@ public final class Frame {
      */
     static final int CODE_PAGES = 0x548, ADDRESS_BITS = 0x550;
 
+    /** The selector of SS after SYSCALL, 16 bits. */
+    static final int SYSTEM_STACK = 0x558;
+
+    /** GDTR. */
+    static final int GDT_LIMIT = 0x55C, GDT_BASE = 0x560;
+
     /** The two tables of {@link LargePages}. */
     static final int HUGE_PAGES = 0x600, LARGE_PAGES = 0x800;
 
@@ -194,6 +201,11 @@ public final class Frame {
 
     private static final RawMemory HOST = RawMemory.HOST;
 
+    private static final AtomicInteger CREATED = new AtomicInteger();
+
+    /** Tells it from the 63 frames before and after it. */
+    final long bit = 1L << CREATED.getAndIncrement();
+
     private final MemorySegment memory;
 
     /** Of user mode: most of its code is in the lower half, the others' in the upper. */
@@ -201,8 +213,6 @@ public final class Frame {
 
     /** Where {@code rsp} points. */
     final long address;
-
-    final MemorySegment vectors;
 
     /** Its TLBs. */
     public final HostTlb reads, writes, fetches;
@@ -294,7 +304,6 @@ public final class Frame {
         Mmap.avoidHugePages(room);
         Mmap.show(memory.asSlice(BELOW - PAGE, 2 * PAGE), state, 0, false);
         address = memory.address() + BELOW;
-        vectors = memory.asSlice(BELOW + YMM, 512);
         reads = new HostTlb(address + READ_TLB, address + block(READ_TLB), true);
         writes = new HostTlb(address + WRITE_TLB, address + block(WRITE_TLB), true);
         fetches = new HostTlb(address + FETCH_TLB, address + block(FETCH_TLB), false);

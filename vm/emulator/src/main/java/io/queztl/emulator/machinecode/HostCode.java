@@ -59,9 +59,6 @@ public final class HostCode {
 
     private final Routines routines;
 
-    /** The first numbers and bytes belong to a {@link RegionArchive}. */
-    private boolean reserved;
-
     /** Where the first region is. */
     private final int start;
 
@@ -147,7 +144,6 @@ public final class HostCode {
     /** Drops all regions; no vCPU may run machine code meanwhile. */
     public synchronized void empty(Instrumentation sight) {
         @Nullable HostRegion[] old = regions;
-        reserved = false;
         int length = count;
         regions = new HostRegion[1024];
         count = 0;
@@ -194,11 +190,15 @@ public final class HostCode {
             byte[] code = Arrays.copyOf(writer.code(), writer.length());
             dump.machineCode(parts, linear, physical, code, writer.starts());
         }
+        add(r);
+        return r;
+    }
+
+    private void add(HostRegion r) {
         if (count == regions.length) {
             regions = Arrays.copyOf(regions, 2 * count);
         }
         regions[count++] = r;
-        return r;
     }
 
     // ---- archives
@@ -212,36 +212,32 @@ public final class HostCode {
         return HOST.toString();
     }
 
-    int start() {
-        return start;
-    }
-
     RegionWriter newWriter() {
         return new RegionWriter(HOST, routines, false);
     }
 
-    /** Sets the first region numbers and a range of positions aside; false if they are taken. */
-    synchronized boolean reserve(int numbers, int from, int to) {
-        if (count != 0 || from != start || to > bytes.byteSize() / 2) {
+    /**
+     * Copies in a region that was written for position 0; false if there is no room.
+     *
+     * @param calls its {@link Assembler#routineCalls}
+     */
+    synchronized boolean install(HostRegion r, byte[] source, int offset, int[] calls) {
+        if (isFull()) {
             return false;
         }
-        regions = new HostRegion[Math.max(regions.length, 2 * numbers)];
-        count = numbers;
-        used = to;
-        reserved = true;
-        // Few of its pages may ever be loaded.
-        Mmap.avoidHugePages(bytes.asSlice(0, to & -4096));
-        return true;
-    }
-
-    /** Copies a region into the reserved range; false if all code has been dropped since. */
-    synchronized boolean install(HostRegion r, int position, byte[] source, int offset) {
-        if (reserved) {
-            r.address = address + position;
-            MemorySegment.copy(source, offset, bytes, ValueLayout.JAVA_BYTE, position, r.bytes);
-            regions[r.number] = r;
+        r.number = count;
+        r.address = address + used;
+        MemorySegment.copy(source, offset, bytes, ValueLayout.JAVA_BYTE, used, r.bytes);
+        for (int at : calls) {
+            int displacement = RawMemory.HOST.getInt(r.address + at);
+            RawMemory.HOST.putInt(r.address + at, displacement - used);
+            if (at + Integer.BYTES + displacement == routines.leave) {
+                RawMemory.HOST.putInt(r.address + at + Integer.BYTES, r.number); // see Draft.leave
+            }
         }
-        return reserved;
+        used += r.bytes + 63 & -64;
+        add(r);
+        return true;
     }
 
     // ---- changes

@@ -14,8 +14,6 @@ import io.queztl.emulator.ops.TimeStamp;
 import io.queztl.machine.cpu.Feature;
 import io.queztl.machine.memory.SecondStage;
 import io.queztl.machine.time.Clock;
-import java.lang.foreign.MemorySegment;
-import java.lang.foreign.ValueLayout;
 import java.lang.invoke.VarHandle;
 
 /**
@@ -71,6 +69,7 @@ public final class HostCpu {
             return REFUSED;
         }
         now.codeSize(c.codeSize);
+        entered.announce(now);
         now.jump(c.rip, entered.address + entered.entries[part], c.mem.isGlobal(c.rip));
         if (physical >= 0) {
             now.code(physical, entered.address + entered.entries[part]);
@@ -307,6 +306,7 @@ public final class HostCpu {
             int masked = (int) c.msrs.fmask;
             int kept = ~masked & Flags.ARITHMETIC;
             HOST.putLong(a + Frame.SYSTEM_TARGET, c.msrs.lstar);
+            HOST.putShort(a + Frame.SYSTEM_STACK, (short) ((c.msrs.star >>> 32 & 0xfffc) + 8));
             HOST.putInt(a + Frame.KEPT_FLAGS, ~masked | 2);
             HOST.putInt(a + Frame.KEPT_ARITHMETIC, kept << 8 & 0xFF00 | kept >> 11 & 1);
         }
@@ -318,8 +318,11 @@ public final class HostCpu {
         }
         interrupts |= (c.cr4 & FSGSBASE) != 0 ? Frame.BASES : 0;
         interrupts |= (c.cr4 & PKE) != 0 ? Frame.KEYS : 0;
+        HOST.putInt(a + Frame.GDT_LIMIT, c.gdtLimit);
+        HOST.putLong(a + Frame.GDT_BASE, c.gdtBase);
         HOST.putInt(a + Frame.PROTECTION_KEYS, c.pkru);
         HOST.putShort(a + Frame.SELECTORS + 2 * Cpu.ES, (short) c.selector[Cpu.ES]);
+        HOST.putShort(a + Frame.SELECTORS + 2 * Cpu.SS, (short) c.selector[Cpu.SS]);
         HOST.putShort(a + Frame.SELECTORS + 2 * Cpu.DS, (short) c.selector[Cpu.DS]);
         HOST.putShort(a + Frame.SELECTORS + 2 * Cpu.FS, (short) c.selector[Cpu.FS]);
         HOST.putShort(a + Frame.SELECTORS + 2 * Cpu.GS, (short) c.selector[Cpu.GS]);
@@ -359,7 +362,15 @@ public final class HostCpu {
         }
         HOST.putInt(f.address + Frame.MXCSR, (v & Frame.SSE) != 0 ? c.mxcsr : MASKS);
         if ((v & Frame.SSE) != 0) {
-            MemorySegment.copy(c.vec, 0, f.vectors, ValueLayout.JAVA_LONG, 0, 64);
+            // Until C2 has compiled it, a segment's copy is a call of the JVM.
+            long[] vec = c.vec;
+            long to = f.address + Frame.YMM;
+            for (int k = 0; k < 64; k += 4, to += 32) {
+                HOST.putLong(to, vec[k]);
+                HOST.putLong(to + 8, vec[k + 1]);
+                HOST.putLong(to + 16, vec[k + 2]);
+                HOST.putLong(to + 24, vec[k + 3]);
+            }
         }
         if ((v & Frame.X87) != 0) {
             loadX87(f);
@@ -407,7 +418,14 @@ public final class HostCpu {
         }
         if ((loaded & Frame.SSE) != 0) {
             c.mxcsr = HOST.getInt(a + Frame.MXCSR);
-            MemorySegment.copy(f.vectors, ValueLayout.JAVA_LONG, 0, c.vec, 0, 64);
+            long[] vec = c.vec;
+            long from = a + Frame.YMM;
+            for (int k = 0; k < 64; k += 4, from += 32) {
+                vec[k] = HOST.getLong(from);
+                vec[k + 1] = HOST.getLong(from + 8);
+                vec[k + 2] = HOST.getLong(from + 16);
+                vec[k + 3] = HOST.getLong(from + 24);
+            }
         }
         int switched = HOST.getInt(a + Frame.SWITCHED);
         if (switched != 0) {

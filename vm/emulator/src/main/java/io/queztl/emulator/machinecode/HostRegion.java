@@ -4,6 +4,7 @@ import io.queztl.emulator.bytecode.Translated;
 import io.queztl.emulator.decode.Insn;
 import io.queztl.emulator.instrumentation.Instrumentation;
 import io.queztl.emulator.instrumentation.InvalidationReason;
+import java.lang.invoke.VarHandle;
 import java.util.Arrays;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
@@ -13,7 +14,9 @@ import org.jspecify.annotations.Nullable;
  * interpreter at each of their instructions and to come back.
  */
 public final class HostRegion implements Translated {
-    final int number;
+    private static final int[] NO_PARTS = {};
+
+    int number;
 
     /** All instructions, in the order of the parts; see {@link #insn}. */
     final Insn[] insns;
@@ -21,8 +24,11 @@ public final class HostRegion implements Translated {
     /** For a region from an archive: decodes the part at a distance. */
     @Nullable IntFunction<Insn[]> decoder;
 
-    /** The frame that its entries were last added to. */
-    private @Nullable Frame announcedTo;
+    /** For a region from an archive: the parts that other regions probably lead to. */
+    int[] announced = NO_PARTS;
+
+    /** The {@link Frame#bit}s of the frames that know those. A lost update only repeats work. */
+    private long announcedTo;
 
     /** For each instruction the distance of its part from the region's page, in bytes. */
     final int[] distance;
@@ -104,12 +110,14 @@ public final class HostRegion implements Translated {
     /** Returns an instruction. Those of a region from an archive are decoded when first needed. */
     Insn insn(int number) {
         IntFunction<Insn[]> lazily = decoder;
-        return lazily == null ? insns[number] : decoded(number, lazily);
+        Insn known = insns[number];
+        return lazily == null || known != null ? known : decoded(number, lazily);
     }
 
     private synchronized Insn decoded(int number, IntFunction<Insn[]> lazily) {
         if (insns[number] == null) {
             Insn[] part = lazily.apply(distance[number]);
+            VarHandle.releaseFence(); // other vCPUs read them without the lock
             System.arraycopy(part, 0, insns, number + after[number] + 1 - part.length, part.length);
         }
         return insns[number];
@@ -123,11 +131,12 @@ public final class HostRegion implements Translated {
         return Arrays.binarySearch(entryDistance, offset);
     }
 
-    /** Lets the 64-bit code in a frame find all parts, for a guest-physical page with this code. */
-    public void announce(Frame frame, long page) {
-        if (announcedTo != frame) {
-            announcedTo = frame;
-            for (int part = 0; part < entries.length; part++) {
+    /** Lets the code in a frame find the {@link #announced} parts. */
+    void announce(Frame frame) {
+        if ((announcedTo & frame.bit) == 0) {
+            announcedTo |= frame.bit;
+            long page = physical - entryDistance[0];
+            for (int part : announced) {
                 frame.codeByKey(page + entryDistance[part], address + entries[part]);
             }
         }

@@ -52,6 +52,8 @@ public final class HostTlb {
 
     static final long KEYS = 15L << 59, NO_EXECUTE = 1L << 63;
 
+    private static final int MAX_SEARCHED = 256;
+
     /** A tag that no address has. */
     private static final long NO_PAGE = 1;
 
@@ -219,6 +221,11 @@ public final class HostTlb {
                 drop(slot);
             }
         }
+    }
+
+    /** Whether a {@link #flush} and its refills cost less than many a {@link #flushTarget}. */
+    public boolean isSlowToSearch() {
+        return count(LOCAL) + count(GLOBAL) > MAX_SEARCHED;
     }
 
     /** Drops the entries that lead to a page of the host. */

@@ -12,6 +12,8 @@ import io.queztl.emulator.decode.Operand;
 
 /** Writes the instructions that are no branches. */
 final class Operations extends Encoder {
+    private static final int PCMPESTRI = 0x61;
+
     private final IntegerOperations integer;
     private final SystemOperations system;
 
@@ -66,6 +68,7 @@ final class Operations extends Encoder {
                     case READ_SELECTOR -> system.readSelector(i);
                     case READ_BASE -> system.readBase(i);
                     case WRITE_BASE -> system.writeBase(i);
+                    case VERIFY_WRITE -> system.verifyWrite(i);
                     case READ_KEYS -> system.readKeys();
                     case SWAP_GS -> system.swapGs();
                     case FILL, COPY -> system.repeat(i, r.way == Rule.Way.COPY);
@@ -163,6 +166,12 @@ final class Operations extends Encoder {
         backCount = 0;
         if (count) {
             d.load(RCX, Cpu.RCX);
+        }
+        if (r.way == Rule.Way.STRING_INDEX && i.row.opcode == PCMPESTRI) {
+            if (base == RAX) {
+                join(RCX);
+            }
+            d.load(RAX, Cpu.RAX); // a length, as is rdx
         }
         place(i, r, high);
         encode(i, 0, high);

@@ -86,6 +86,8 @@ final class PrivilegeBranches {
         a.frame(AND_TO, 2, RAX, Frame.FLAGS);
         a.frame(0x81, 4, 1, Frame.INTERRUPTS); // or
         a.int32(Frame.SUPERVISOR | Frame.MAY_CLEAR);
+        a.frame(LOAD_ZERO_EXTENDED_16, 4, RAX, Frame.SYSTEM_STACK);
+        a.frame(STORE, 2, RAX, Frame.SELECTORS + 2 * Cpu.SS);
         count(ADD_TO);
         a.frame(0xFF, 8, 0, Frame.CALLS); // inc
         go(Frame.CALLED, Frame.CLOSED_FRAME);

@@ -1,33 +1,49 @@
 package io.queztl.emulator.machinecode;
 
 import io.queztl.emulator.decode.Insn;
+import java.io.Closeable;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.IntBuffer;
-import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Machine code that an earlier process has translated, in a file. A page's region is found by the
+ * Machine code that earlier processes have translated, in a folder. A page's region is found by the
  * page's content, and is copied into the VM's {@link HostCode} when the guest first runs that page.
+ * Records are only appended to the file, so readers need no lock. Each has:
  *
  * <pre>
- *   for each page   length, checksum of the rest; the page; numbers and arrays of its region; code
- *   index           checksum of each page and offset of its record, sorted
- *   trailer         pages; first and last position of the code; checksum of index and trailer
+ *   length, checksum of the archive's key and the rest
+ *   the page
+ *   seven numbers, and the arrays of its {@link HostRegion}
+ *   where the code calls the {@link Routines}
+ *   for each part, whether calls return to it
+ *   the code, for position 0
  * </pre>
  *
- * <p>The file is code that this process runs. The checksums find damage; the caller must know that
- * the same build has written the file, for the same features of host and guest.
+ * <p>The file is code that this process runs. The checksums find damage, and the records of another
+ * key. They are no signatures: only the user may be able to write the folder.
  */
-public final class RegionArchive {
-    static final int MAX_CODE = 32 << 20;
-    static final int RECORD_HEAD = 8, TRAILER = 16;
-    private static final int PAGE = 4096, NUMBERS = 7;
+public final class RegionArchive implements Closeable {
+    static final String FILE = "regions";
+    static final int MAX_BYTES = 512 << 20;
+    static final int PAGE = 4096, RECORD_HEAD = 8;
+
+    /** Indexes of the numbers behind the page. */
+    private static final int PARTS = 0,
+            INSTRUCTIONS = 1,
+            CALLS = 2,
+            BYTES = 3,
+            LOWEST = 4,
+            HIGHEST = 5,
+            ANNOUNCED = 6,
+            NUMBERS = 7;
 
     /** Decodes the basic block at an offset of a page, as it was decoded for the archive. */
     public interface BlockDecoder {
@@ -35,120 +51,143 @@ public final class RegionArchive {
         Insn[] decode(byte[] page, int offset);
     }
 
-    private final ByteBuffer file;
-    private final long[] index;
-    private final HostCode code;
-    private final BlockDecoder decoder;
+    final ArchiveIndex index;
+    private final RandomAccessFile file;
+    private final byte[] key;
 
-    /** The regions that have been loaded, by their place in the index. */
-    private final @Nullable HostRegion[] loaded;
-
-    private RegionArchive(ByteBuffer file, long[] index, HostCode code, BlockDecoder decoder) {
-        this.file = file;
-        this.index = index;
-        this.code = code;
-        this.decoder = decoder;
-        loaded = new HostRegion[index.length];
-    }
+    /** The record that was read last. */
+    private byte[] record = new byte[1 << 16];
 
     /**
-     * Opens an archive, and reserves room for it in machine code that has no region yet.
+     * Opens the archive in a folder.
      *
-     * @throws IOException if it is damaged, or does not fit
+     * @param key describes the build, and the features of host and guest
      */
-    public static RegionArchive open(Path path, HostCode code, BlockDecoder decoder)
-            throws IOException {
-        try (FileChannel channel = FileChannel.open(path)) {
-            ByteBuffer file =
-                    channel.map(FileChannel.MapMode.READ_ONLY, 0, channel.size())
-                            .order(ByteOrder.LITTLE_ENDIAN);
-            int trailer = file.capacity() - TRAILER;
-            int pages = trailer < 0 ? -1 : file.getInt(trailer);
-            if (pages < 0 || pages > trailer / Long.BYTES) {
-                throw new IOException(path + " is cut short");
-            }
-            byte[] end = new byte[Long.BYTES * pages + TRAILER - Integer.BYTES];
-            file.get(trailer - Long.BYTES * pages, end);
-            if (checksum(end, 0) != file.getInt(trailer + 12)) {
-                throw new IOException(path + " is damaged");
-            }
-            if (!code.reserve(pages, file.getInt(trailer + 4), file.getInt(trailer + 8))) {
-                throw new IOException(path + " does not fit");
-            }
-            long[] index = new long[pages];
-            ByteBuffer.wrap(end).order(ByteOrder.LITTLE_ENDIAN).asLongBuffer().get(index);
-            return new RegionArchive(file, index, code, decoder);
-        }
+    public RegionArchive(Path folder, String key) throws IOException {
+        this.key = key.getBytes(StandardCharsets.UTF_8);
+        index = new ArchiveIndex(folder);
+        file = new RandomAccessFile(folder.resolve(FILE).toFile(), "r");
     }
 
-    static int checksum(byte[] bytes, int from) {
+    int checksum(byte[] bytes, int length) {
         CRC32C crc = new CRC32C();
-        crc.update(bytes, from, bytes.length - from);
+        crc.update(key, 0, key.length);
+        crc.update(bytes, RECORD_HEAD, length - RECORD_HEAD);
         return (int) crc.getValue();
     }
 
-    /** Returns the valid region of a page with this content, or null. */
-    public synchronized @Nullable HostRegion find(byte[] page, long physical) {
-        long key = (long) checksum(page, 0) << Integer.SIZE;
-        int place = Arrays.binarySearch(index, key);
-        place = place < 0 ? -place - 1 : place;
-        if (place == index.length || (index[place] ^ key) >>> Integer.SIZE != 0) {
+    /** Reads and verifies the record of a page; returns what follows the page in it, or null. */
+    private @Nullable IntBuffer read(byte[] page) {
+        int offset = index.find(page);
+        if (offset < 0) {
             return null;
         }
-        byte[] record = record((int) index[place]);
-        if (record == null
-                || !Arrays.equals(page, 0, PAGE, record, RECORD_HEAD, RECORD_HEAD + PAGE)) {
-            return null;
+        try {
+            file.seek(offset);
+            file.readFully(record, 0, RECORD_HEAD);
+            ByteBuffer head = ByteBuffer.wrap(record).order(ByteOrder.LITTLE_ENDIAN);
+            int length = head.getInt();
+            if (length < RECORD_HEAD + PAGE || length > HostCode.RESERVE) {
+                return null;
+            }
+            if (length > record.length) {
+                record = new byte[length];
+            }
+            file.readFully(record, RECORD_HEAD, length - RECORD_HEAD);
+            return checksum(record, length) == head.getInt()
+                            && Arrays.equals(page, 0, PAGE, record, RECORD_HEAD, RECORD_HEAD + PAGE)
+                    ? ByteBuffer.wrap(record)
+                            .position(RECORD_HEAD + PAGE)
+                            .order(ByteOrder.LITTLE_ENDIAN)
+                            .asIntBuffer()
+                    : null;
+        } catch (IOException e) {
+            return null; // the VM translates the page itself
         }
-        HostRegion r = loaded[place];
-        if (r == null) {
-            r = load(record, (int) index[place] + RECORD_HEAD, physical);
-            loaded[place] = r;
-        }
-        return r != null && r.valid() ? r : null;
     }
 
-    private byte @Nullable [] record(int offset) {
-        int length = file.getInt(offset);
-        if (length < RECORD_HEAD + PAGE || length > file.capacity() - offset) {
-            return null;
+    /** Returns where the stored blocks of a page begin. */
+    synchronized int[] offsets(byte[] page) {
+        IntBuffer in = read(page);
+        if (in == null) {
+            return new int[0];
         }
-        byte[] record = new byte[length];
-        file.get(offset, record);
-        return checksum(record, RECORD_HEAD) == file.getInt(offset + Integer.BYTES) ? record : null;
+        int[] offsets = new int[in.get(PARTS)];
+        in.get(NUMBERS, offsets);
+        return offsets;
     }
 
-    private @Nullable HostRegion load(byte[] record, int pageOffset, long physical) {
-        IntBuffer in =
-                ByteBuffer.wrap(record)
-                        .position(RECORD_HEAD + PAGE)
-                        .order(ByteOrder.LITTLE_ENDIAN)
-                        .asIntBuffer();
+    /**
+     * Loads the region of a page.
+     *
+     * @param page a copy of its content, which the region keeps
+     * @return null if there is none, or no room for it
+     */
+    public synchronized @Nullable HostRegion load(
+            byte[] page, long physical, HostCode code, BlockDecoder decoder) {
+        IntBuffer in = read(page);
+        if (in == null) {
+            return null;
+        }
         int[] head = new int[NUMBERS];
         in.get(head);
-        HostRegion r = new HostRegion(code, head[0], head[3], head[4]);
-        int[] returnedTo = new int[head[4]];
-        in.get(r.distance)
+        HostRegion r = new HostRegion(code, -1, head[INSTRUCTIONS], head[PARTS]);
+        int[] calls = new int[head[CALLS]];
+        r.announced = new int[head[ANNOUNCED]];
+        in.get(r.entryDistance)
+                .get(r.entries)
+                .get(r.distance)
                 .get(r.after)
                 .get(r.resume)
-                .get(r.entries)
-                .get(r.entryDistance)
-                .get(returnedTo);
-        for (int part = 0; part < returnedTo.length; part++) {
-            r.returnedTo[part] = returnedTo[part] != 0;
+                .get(r.announced)
+                .get(calls);
+        int at = RECORD_HEAD + PAGE + Integer.BYTES * in.position();
+        for (int part = 0; part < r.returnedTo.length; part++) {
+            r.returnedTo[part] = record[at++] != 0;
         }
-        r.bytes = head[2];
-        r.lowest = head[5];
-        r.highest = head[6];
+        r.bytes = head[BYTES];
+        r.lowest = head[LOWEST];
+        r.highest = head[HIGHEST];
         r.physical = physical + r.entryDistance[0];
-        r.decoder = offset -> decode(pageOffset, offset);
-        return code.install(r, head[1], record, record.length - r.bytes) ? r : null;
+        r.decoder = offset -> decoder.decode(page, offset);
+        return code.install(r, record, at, calls) ? r : null;
     }
 
-    /** Decodes from the archive's copy of a page, because the guest may have changed its own. */
-    private Insn[] decode(int pageOffset, int offset) {
-        byte[] page = new byte[PAGE];
-        file.get(pageOffset, page);
-        return decoder.decode(page, offset);
+    /** Makes the record of a region that was written for position 0. */
+    byte[] encode(byte[] page, HostRegion r, RegionWriter writer) {
+        int[] calls = writer.routineCalls();
+        int[] head = {
+            r.entries.length,
+            r.size(),
+            calls.length,
+            writer.length(),
+            r.lowest,
+            r.highest,
+            r.announced.length
+        };
+        int[][] arrays = {
+            head, r.entryDistance, r.entries, r.distance, r.after, r.resume, r.announced, calls
+        };
+        int length = RECORD_HEAD + PAGE + r.returnedTo.length + writer.length();
+        for (int[] numbers : arrays) {
+            length += Integer.BYTES * numbers.length;
+        }
+        ByteBuffer out = ByteBuffer.allocate(length).order(ByteOrder.LITTLE_ENDIAN);
+        out.putInt(length).putInt(0).put(page);
+        for (int[] numbers : arrays) {
+            out.asIntBuffer().put(numbers);
+            out.position(out.position() + Integer.BYTES * numbers.length);
+        }
+        for (boolean returnedTo : r.returnedTo) {
+            out.put((byte) (returnedTo ? 1 : 0));
+        }
+        out.put(writer.code(), 0, writer.length());
+        return out.putInt(Integer.BYTES, checksum(out.array(), length)).array();
+    }
+
+    /** Loaded regions stay valid. */
+    @Override
+    public synchronized void close() throws IOException {
+        file.close();
     }
 }

@@ -197,6 +197,11 @@ final class RegionWriter {
         return starts;
     }
 
+    /** See {@link Assembler#routineCalls}. */
+    int[] routineCalls() {
+        return a.routineCalls();
+    }
+
     /** Its length in bytes. */
     int length() {
         return a.length();

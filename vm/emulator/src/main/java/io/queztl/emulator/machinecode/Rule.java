@@ -44,6 +44,7 @@ final class Rule {
         X87_STATUS,
         SWAP_GS,
         READ_SELECTOR,
+        VERIFY_WRITE,
         READ_BASE,
         WRITE_BASE,
         READ_KEYS,
@@ -95,11 +96,7 @@ final class Rule {
 
     /** Of those, what has registers or memory that its operands do not name. */
     private static final Set<String> NOT_VECTOR =
-            Set.of(
-                    "SseMove.maskmovdqu",
-                    "SseString.pcmpestri",
-                    "SseString.pcmpestrm",
-                    "AvxMove.pcmpestrm");
+            Set.of("SseMove.maskmovdqu", "SseString.pcmpestrm", "AvxMove.pcmpestrm");
 
     private static final Set<String> SET_ALL_FLAGS =
             Set.of(
@@ -111,6 +108,7 @@ final class Rule {
                     "testps",
                     "testpd",
                     "pcmpistri",
+                    "pcmpestri",
                     "pcmpistrm");
 
     /** Ways that need nothing of the host. */
@@ -253,7 +251,7 @@ final class Rule {
     }
 
     private static Way special(Row r, String family, String name) {
-        if (name.equals("pcmpistri")) {
+        if (name.equals("pcmpistri") || name.equals("pcmpestri")) {
             return Way.STRING_INDEX;
         }
         if (family.equals("X87Transcendental")) {
@@ -306,6 +304,7 @@ final class Rule {
             case "ControlRegisters.stac" -> Way.OPEN_ACCESS;
             case "ControlRegisters.clac" -> Way.CLOSE_ACCESS;
             case "SegmentLoad.movFromSegment" -> Way.READ_SELECTOR;
+            case "SystemSegments.verw" -> Way.VERIFY_WRITE;
             case "SystemCalls.rdfsbase", "SystemCalls.rdgsbase" -> Way.READ_BASE;
             case "SystemCalls.wrfsbase", "SystemCalls.wrgsbase" -> Way.WRITE_BASE;
             case "ControlRegisters.rdpkru" -> Way.READ_KEYS;
@@ -361,6 +360,7 @@ final class Rule {
                                     : name.startsWith("cmpxchg") ? CHANGES : 0;
             case "FlagOps" ->
                     name.startsWith("set") ? READS : name.equals("cld") ? 0 : READS | CHANGES;
+            case "SystemSegments" -> READS | CHANGES;
             case "Stack" -> name.equals("pushf") ? READS : 0;
             case "SystemCalls" -> name.equals("syscall") ? READS : 0;
             case "Branch" -> way(r, family, name) == Way.JUMP_IF ? READS : 0;

@@ -127,14 +127,18 @@ final class SystemOperations extends Encoder {
         return true;
     }
 
-    /** MOV from ES, DS, FS or GS. */
+    /** MOV from a segment register but CS. */
     boolean readSelector(Insn i) {
         int segment = i.modrm >> 3 & 7;
-        if (!i.mem && i.operandSize(0) < 4
-                || segment > Cpu.GS
-                || segment == Cpu.CS
-                || segment == Cpu.SS) {
-            return false; // SYSCALL changes CS and SS
+        if (segment > Cpu.GS || segment == Cpu.CS) {
+            return false;
+        }
+        if (segment == Cpu.SS) {
+            // Its selector is stale after SYSRET.
+            d.clobber();
+            a.frame(0x83, 4, 7, Frame.SWITCHED); // cmp dword [rsp + SWITCHED], RETURNED
+            a.int8(Frame.RETURNED);
+            a.jumpIf(Assembler.EQUAL, d.slow());
         }
         if (i.mem) {
             d.clobber();
@@ -144,9 +148,46 @@ final class SystemOperations extends Encoder {
         a.frame(LOAD_ZERO_EXTENDED_16, 4, RCX, Frame.SELECTORS + 2 * segment);
         if (i.mem) {
             a.memory(STORE, 2, RCX, RAX, 0);
+        } else if (i.operandSize(0) == 2) {
+            d.load(RAX, i.register(0));
+            a.registers(LOAD, 2, RAX, RCX);
+            d.store(i.register(0), RAX);
         } else {
             d.store(i.register(0), RCX);
         }
+        return true;
+    }
+
+    /**
+     * VERW of the kernel for a writable segment of the GDT. Linux runs it before each return to
+     * user mode, to clear buffers of the CPU.
+     */
+    boolean verifyWrite(Insn i) {
+        if (d.word != 8 || !i.mem || i.lock) {
+            return false;
+        }
+        require(Frame.SUPERVISOR);
+        // A descriptor is read as if AC were clear.
+        a.frame(0xF7, 4, 0, Frame.SYSTEM_FLAGS); // test
+        a.int32(Flags.AC);
+        a.jumpIf(NOT_EQUAL, d.slow());
+        memory(i, false);
+        a.memory(LOAD_ZERO_EXTENDED_16, 4, RAX, RAX, 0);
+        a.int16(0x07A8); // test al, 7: TI and RPL
+        a.jumpIf(NOT_EQUAL, d.slow());
+        a.registers(0x85, 4, RAX, RAX); // test
+        a.jumpIf(Assembler.EQUAL, d.slow());
+        a.memory(LEA, 4, RCX, RAX, 7);
+        a.frame(Assembler.CMP, 4, RCX, Frame.GDT_LIMIT);
+        a.jumpIf(Assembler.ABOVE, d.slow());
+        a.frame(Assembler.ADD, 8, RAX, Frame.GDT_BASE);
+        d.translate(8, false, 1);
+        a.memory(LOAD, 4, RAX, RAX, 4);
+        a.immediate(4, 4, RAX, 0x1A00); // and: not system, code, writable
+        a.immediate(7, 4, RAX, 0x1200); // cmp
+        a.jumpIf(NOT_EQUAL, d.slow());
+        a.frame(0x80, 1, 1, Frame.FLAGS + 1); // or
+        a.int8(Flags.ZF);
         return true;
     }
 

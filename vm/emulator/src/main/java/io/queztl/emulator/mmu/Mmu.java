@@ -331,7 +331,7 @@ public final class Mmu {
     /** Drops the write translations that map to one guest-physical page. */
     public void flushWrites(long physicalPage) {
         long page = stage.ramPage(physicalPage);
-        eachWorld(t -> t.flushWrites(page));
+        eachWorld(t -> t.flushWritesToCode(page));
         NativeCpu natively = c.nativeCpu;
         if (natively != null) {
             natively.flushWrites(physicalPage);

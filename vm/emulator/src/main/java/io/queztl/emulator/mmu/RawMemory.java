@@ -12,6 +12,7 @@ import static java.lang.constant.ConstantDescs.INIT_NAME;
 import static java.lang.constant.ConstantDescs.MTD_void;
 
 import io.queztl.emulator.jvm.ArrayLayout;
+import io.queztl.emulator.jvm.HotSpot;
 import java.lang.classfile.ClassBuilder;
 import java.lang.classfile.ClassFile;
 import java.lang.classfile.TypeKind;
@@ -80,13 +81,20 @@ public abstract class RawMemory {
     }
 
     private static RawMemory generate() throws ReflectiveOperationException {
-        Field unsafe = Class.forName("sun.misc.Unsafe").getDeclaredField("theUnsafe");
+        // Each method of the public class checks a switch and calls the internal one, which doubles
+        // the work of C1 and of its code.
+        boolean internal =
+                "allow".equals(System.getProperty("sun.misc.unsafe.memory.access"))
+                        && HotSpot.INTERNALS;
+        Field unsafe =
+                Class.forName("sun.misc.Unsafe")
+                        .getDeclaredField(internal ? "theInternalUnsafe" : "theUnsafe");
         unsafe.setAccessible(true);
         byte[] bytes =
                 ClassFile.of()
                         .build(
                                 ClassDesc.of(RawMemory.class.getName() + "OfHost"),
-                                RawMemory::write);
+                                c -> write(c, ClassDesc.of(unsafe.getType().getName())));
         return (RawMemory)
                 MethodHandles.lookup()
                         .defineHiddenClassWithClassData(bytes, unsafe.get(null), true)
@@ -95,8 +103,7 @@ public abstract class RawMemory {
                         .newInstance();
     }
 
-    private static void write(ClassBuilder c) {
-        ClassDesc unsafe = ClassDesc.of("sun.misc.Unsafe");
+    private static void write(ClassBuilder c, ClassDesc unsafe) {
         ClassDesc name = ClassDesc.of(RawMemory.class.getName() + "OfHost");
         ClassDesc parent = ClassDesc.of(RawMemory.class.getName());
         DynamicConstantDesc<?> data =

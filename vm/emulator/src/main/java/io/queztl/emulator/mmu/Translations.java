@@ -178,6 +178,17 @@ final class Translations {
         }
     }
 
+    /** Like {@link #flushWrites(long)}, for one of the hundreds of pages of a starting program. */
+    void flushWritesToCode(long page) {
+        for (int k = 0; k < present.length; k++) {
+            if (present[k].writes.isSlowToSearch()) {
+                writes[k].flush();
+                present[k].writes.flush();
+            }
+        }
+        flushWrites(page);
+    }
+
     /** Drops the write translations that map to a page of RAM, given by its offset. */
     void flushWrites(long page) {
         for (Tlb t : writes) {

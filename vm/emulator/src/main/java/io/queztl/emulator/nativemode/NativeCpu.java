@@ -50,7 +50,7 @@ public final class NativeCpu implements AutoCloseable {
      * The savings in nanoseconds that justify the start of a sandbox, and copying a MiB of RAM that
      * was restored from a snapshot.
      */
-    private static final long START_NANOS = 20_000_000, MIB_NANOS = 100_000;
+    private static final long START_NANOS = 20_000_000, MIB_NANOS = 30_000;
 
     private static final long UNUSED_NANOS = 30_000_000_000L;
 

@@ -15,7 +15,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class SensitiveInstructions {
     private static final int PAGE = StubLayout.PAGE;
-    private static final long ONES = 0x0101_0101_0101_0101L, HIGH_BITS = ONES << 7;
     private static final int ESCAPE = 0x0F;
 
     /**
@@ -31,6 +30,7 @@ final class SensitiveInstructions {
     private final Cpu c;
     private final Decoder decoder;
     private final boolean rdtsc;
+    private final OpcodeSearch search;
     private final long host;
     private final byte[] window = new byte[FAR + MAX_LENGTH];
 
@@ -40,6 +40,7 @@ final class SensitiveInstructions {
     SensitiveInstructions(Cpu c, boolean rdtsc) {
         this.c = c;
         this.rdtsc = rdtsc;
+        search = new OpcodeSearch(0x01, 0x31, 0xA2, 0xAE, 0xC7);
         decoder = new Decoder(c.cpuid.features());
         host = c.shared.memory.ram().address();
     }
@@ -47,22 +48,16 @@ final class SensitiveInstructions {
     /** Whether a page has one, or a part of one. */
     boolean areIn(long linear, long ramOffset) {
         long page = host + ramOffset;
-        long time = ONES * (rdtsc ? 0x31 : 0xA2);
-        // Eight positions at a time; each test leaves the high bit of a byte that is 0.
-        for (int at = 0; at < PAGE - Long.BYTES; at += Long.BYTES) {
-            long first = HOST.getLong(page + at) ^ ONES * ESCAPE;
-            long second = HOST.getLong(page + at + 1);
-            long hits =
-                    zeros(first | second ^ ONES)
-                            | zeros(first | second ^ ONES * 0xA2)
-                            | zeros(first | second ^ ONES * 0xAE)
-                            | zeros(first | second ^ ONES * 0xC7)
-                            | zeros(first | second ^ time);
-            if ((hits & HIGH_BITS) != 0 && beginsIn(page, at, at + Long.BYTES)) {
+        int step = OpcodeSearch.STEP;
+        int last = PAGE - step;
+        for (int at = search.next(page, 0, last);
+                at < last;
+                at = search.next(page, at + step, last)) {
+            if (beginsIn(page, at, at + step)) {
                 return true;
             }
         }
-        return beginsIn(page, PAGE - Long.BYTES, PAGE - 2) || crossesBorder(linear, page);
+        return beginsIn(page, last, PAGE - 2) || crossesBorder(linear, page);
     }
 
     private boolean crossesBorder(long linear, long page) {
@@ -94,10 +89,6 @@ final class SensitiveInstructions {
     private int length(byte[] content, int at) {
         Insn i = decoder.decode(content, at, PAGE, Long.BYTES);
         return i == null ? MAX_LENGTH : i.end;
-    }
-
-    private static long zeros(long bytes) {
-        return bytes - ONES & ~bytes;
     }
 
     private boolean beginsIn(long page, int from, int to) {

@@ -19,8 +19,8 @@ import io.queztl.linux.LinuxException;
 import io.queztl.linux.Memfd;
 import io.queztl.linux.NativeCode;
 import io.queztl.linux.SystemCallListener;
-import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.lang.ref.Reference;
 
 /**
  * The process that forks the sandboxed ones. It is a fork of the JVM that jumps into the {@link
@@ -43,6 +43,9 @@ record Zygote(int process, SystemCallListener listener) {
     /** CLONE_VM, CLONE_FILES and CLONE_VFORK. */
     private static final int AS_HELPER = 0x4500;
 
+    private static final int MADVISE = 28, DONT_FORK = 10, DO_FORK = 11;
+    private static final long ALL_ADDRESSES = (1L << 47) - StubLayout.PAGE;
+
     private static final int CLONE_PARENT = 0x8000, PR_SET_NO_NEW_PRIVS = 38, NEW_LISTENER = 8;
 
     /**
@@ -51,19 +54,19 @@ record Zygote(int process, SystemCallListener listener) {
      * @param control holds the stub
      * @throws LinuxException if the host forbids a step
      */
-    static Zygote start(int ram, Memfd control) {
+    static synchronized Zygote start(int ram, Memfd control) {
         byte[] program =
                 new FilterRules()
                         .when(
                                 FilterRules.NOTIFY,
                                 new FilterRules.Is(FilterRules.NUMBER, HostAbi.REPORT))
                         .otherwise(FilterRules.ALLOW);
-        NativeCode code = new NativeCode(StubLayout.PAGE);
+        NativeCode code = new NativeCode(2 * StubLayout.PAGE);
         Assembler a = new Assembler();
-        write(a);
+        write(a, code.code());
         MemorySegment.copy(a.finish(), 0, code.code(), JAVA_BYTE, 0, a.length());
-        try (Arena local = Arena.ofConfined()) {
-            MemorySegment arguments = local.allocate(PROGRAM + program.length, Long.BYTES);
+        try {
+            MemorySegment arguments = code.code().asSlice(StubLayout.PAGE);
             arguments.set(JAVA_LONG, RAM, ram);
             arguments.set(JAVA_LONG, CONTROL, control.descriptor());
             arguments.set(JAVA_LONG, ALL_SIGNALS, -1);
@@ -83,6 +86,8 @@ record Zygote(int process, SystemCallListener listener) {
                 listener.close();
                 throw e;
             }
+        } finally {
+            Reference.reachabilityFence(code);
         }
     }
 
@@ -95,7 +100,7 @@ record Zygote(int process, SystemCallListener listener) {
     }
 
     /** Writes a C function of the arguments' address. The helper must not touch its stack. */
-    private static void write(Assembler a) {
+    private static void write(Assembler a, MemorySegment own) {
         CallWriter calls = new CallWriter(a);
         int helper = a.label();
         int zygote = a.label();
@@ -106,9 +111,14 @@ record Zygote(int process, SystemCallListener listener) {
         a.memory(LEA, 8, RSI, RBX, ALL_SIGNALS);
         a.memory(LEA, 8, RDX, RBX, OLD_SIGNALS);
         calls.call(HostAbi.SIGPROCMASK, HostAbi.SIG_SETMASK, LOADED, LOADED, Long.BYTES);
+        // The zygote needs only this code. Copying the JVM's page tables would take 50 ms, and
+        // write-protect its heap. The call reports the holes in the range, but covers all of it.
+        calls.call(MADVISE, 0, ALL_ADDRESSES, DONT_FORK);
+        calls.call(MADVISE, own.address(), own.byteSize(), DO_FORK);
         calls.call(HostAbi.CLONE, AS_HELPER, 0, 0, 0, 0);
         calls.ifZero(RAX, helper);
         a.memory(STORE, 8, RAX, RBX, HELPER);
+        calls.call(MADVISE, 0, ALL_ADDRESSES, DO_FORK);
         a.memory(LEA, 8, RSI, RBX, OLD_SIGNALS);
         calls.call(HostAbi.SIGPROCMASK, HostAbi.SIG_SETMASK, LOADED, 0, Long.BYTES);
         a.int16(0xC35B); // pop rbx; ret

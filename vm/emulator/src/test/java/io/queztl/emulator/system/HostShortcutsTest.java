@@ -87,6 +87,45 @@ final class HostShortcutsTest {
     }
 
     @Test
+    void verw_followsSelectorAndDescriptor() {
+        // mov ecx, 1000; 1: or eax, 1; stc; verw [rsi]; setz dl; adc ebx, edx; dec ecx; jnz 1b; hlt
+        g.code(Guest.CODE, "b9e803000083c801f90f002e0f94c211d3ffc975f0f4");
+        g.memory.write64(FIRST, Guest.KERNEL_DATA);
+        assertThat(run(Guest.CODE)).isLessThan(ROUNDS / 2);
+        assertThat(c.r[Cpu.RBX]).isEqualTo(2 * ROUNDS);
+
+        long writable = g.memory.read64(Guest.GDT + Guest.KERNEL_DATA);
+        int beyond = c.gdtLimit + 8 & -8;
+        g.descriptor(0, writable);
+        g.descriptor(beyond, writable);
+        g.descriptor(Guest.FREE, writable & ~(1L << 41));
+        for (int selector :
+                new int[] {
+                    0, beyond, Guest.FREE, Guest.KERNEL_CODE, Guest.TASK, Guest.KERNEL_DATA | 3
+                }) {
+            g.memory.write64(FIRST, selector);
+            run(Guest.CODE);
+            assertThat(c.r[Cpu.RBX]).as("selector %x", selector).isEqualTo(ROUNDS);
+        }
+    }
+
+    @Test
+    void stackSelector_followsSystemCalls() {
+        c.cr4 |= 1 << 21;
+        c.updateMode();
+        // mov ecx, 0x2000; mov r11d, 0x202; sysretq
+        g.code(Guest.CODE, "b90020000041bb02020000480f07");
+        // 1: mov eax, ss; add edx, eax; syscall; jmp 1b
+        g.code(Guest.USER_CODE, "8cd001c20f05ebf8");
+        // mov eax, 0x1ffff; mov ax, ss; add ebx, eax; dec r14d; jz 1f; sysretq; 1: hlt
+        g.code(Guest.SYSTEM_CALL, "b8ffff0100668cd001c341ffce7403480f07f4");
+        c.r[14] = ROUNDS;
+        run(Guest.CODE);
+        assertThat(c.r[Cpu.RDX]).isEqualTo(Guest.USER_DATA * ROUNDS);
+        assertThat(c.r[Cpu.RBX]).isEqualTo((0x10000 + Guest.KERNEL_DATA) * ROUNDS);
+    }
+
+    @Test
     void twoPagesOfOneSlot_areReachedWithoutTheInterpreter() {
         assertThat(run(Guest.CODE)).isLessThan(ROUNDS / 2);
         assertThat(c.r[Cpu.RBX]).isEqualTo(3 * ROUNDS);

@@ -6,10 +6,10 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import io.queztl.emulator.ExecutionMode;
 import io.queztl.emulator.interpret.StoredCode;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Objects;
 import java.util.Random;
 import org.junit.jupiter.api.BeforeEach;
@@ -20,6 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** A VM that uses the translations of an earlier one computes what it would without them. */
 @Timeout(600)
 final class StoredCodeTest {
+    private static final String KEY = "a build";
     private static final int ROUNDS = 20;
     private static final long FUNCTION = 0x5000;
 
@@ -32,7 +33,6 @@ final class StoredCodeTest {
     private static final String THREE = "4983c103c3", FIVE = "4983c105c3";
 
     @TempDir Path folder = Path.of("");
-    private Path file = Path.of("");
 
     private static Guest guest(String function) {
         Guest g = Guest.longMode(ExecutionMode.AUTO);
@@ -43,7 +43,9 @@ final class StoredCodeTest {
     }
 
     private static StoredCode stored(Guest g) {
-        return new StoredCode(g.cpu, Objects.requireNonNull(g.cpu.shared.hostCode));
+        StoredCode stored = new StoredCode(g.cpu, Objects.requireNonNull(g.cpu.shared.hostCode));
+        String _ = stored.start();
+        return stored;
     }
 
     private static long run(Guest g) {
@@ -55,18 +57,49 @@ final class StoredCodeTest {
 
     @BeforeEach
     void writeArchive() throws IOException {
-        file = folder.resolve("translations");
-        try (Guest g = guest(THREE);
-                OutputStream out = Files.newOutputStream(file)) {
+        runAndStore(THREE, 3);
+    }
+
+    /** Returns how many regions were loaded. */
+    private long runAndStore(String function, int sum) throws IOException {
+        StoredCode stored;
+        long loaded;
+        try (Guest g = guest(function)) {
+            stored = stored(g);
+            if (Files.exists(folder.resolve("regions"))) {
+                stored.open(folder, KEY);
+            }
+            assertThat(run(g)).isEqualTo(sum * ROUNDS);
+            loaded = g.cpu.counters.storedRegions;
+            int _ = stored.collect();
+            stored.close();
+        }
+        assertThat(stored.write(folder, KEY, () -> true)).isTrue();
+        return loaded;
+    }
+
+    @Test
+    void laterVms_addOnlyWhatIsNew() throws IOException {
+        assertThat(runAndStore(FIVE, 5)).isEqualTo(1);
+        long bytes = Files.size(folder.resolve("regions"));
+        assertThat(runAndStore(FIVE, 5)).isEqualTo(2);
+        assertThat(runAndStore(THREE, 3)).isEqualTo(2);
+        assertThat(folder.resolve("regions")).hasSize(bytes);
+    }
+
+    @Test
+    void archiveOfAnotherKey_isIgnored() throws IOException {
+        try (Guest g = guest(THREE)) {
+            stored(g).open(folder, "another build");
             assertThat(run(g)).isEqualTo(3 * ROUNDS);
-            stored(g).write(out);
+            assertThat(g.cpu.counters.storedRegions).isZero();
         }
     }
 
     @Test
     void samePages_runAsMachineCodeFromTheStart() throws IOException {
         try (Guest g = guest(THREE)) {
-            stored(g).open(file);
+            stored(g).open(folder, KEY);
             assertThat(run(g)).isEqualTo(3 * ROUNDS);
             assertThat(g.cpu.counters.storedRegions).isEqualTo(2);
             assertThat(g.cpu.counters.interpreted)
@@ -78,7 +111,7 @@ final class StoredCodeTest {
     @Test
     void pageWithOtherContent_getsNoStoredCode() throws IOException {
         try (Guest g = guest(FIVE)) {
-            stored(g).open(file);
+            stored(g).open(folder, KEY);
             assertThat(run(g)).isEqualTo(5 * ROUNDS);
             assertThat(g.cpu.counters.storedRegions).isEqualTo(1);
         }
@@ -87,7 +120,7 @@ final class StoredCodeTest {
     @Test
     void pageThatIsWrittenLater_losesItsStoredCode() throws IOException {
         try (Guest g = guest(THREE)) {
-            stored(g).open(file);
+            stored(g).open(folder, KEY);
             assertThat(run(g)).isEqualTo(3 * ROUNDS);
             g.cpu.mem.store8(FUNCTION + 3, 5);
             assertThat(run(g)).isEqualTo(5 * ROUNDS);
@@ -97,29 +130,26 @@ final class StoredCodeTest {
     }
 
     @Test
-    void damagedOrShortenedFile_isRefusedOrUsedInPart() throws IOException {
-        byte[] whole = Files.readAllBytes(file);
+    void damagedOrShortenedFile_isUsedInPartAndRepaired() throws IOException {
+        List<Path> files = List.of(folder.resolve("regions"), folder.resolve("index"));
+        byte[][] whole = {Files.readAllBytes(files.get(0)), Files.readAllBytes(files.get(1))};
         Random random = new Random(35);
         for (int round = 0; round < 100; round++) {
+            int which = round % 4 / 3;
+            int length = whole[which].length;
             byte[] bytes =
                     Arrays.copyOf(
-                            whole,
-                            round % 10 == 0 ? random.nextInt(1, whole.length) : whole.length);
-            // The lengths, the code and the index are at the two ends.
+                            whole[which], round % 7 == 0 ? random.nextInt(1, length) : length);
+            // The lengths and the code are at the two ends.
             int at =
                     round % 3 == 0
                             ? random.nextInt(16)
-                            : bytes.length - 1 - random.nextInt(round % 3 == 1 ? 40 : 400);
+                            : bytes.length - 1 - random.nextInt(round % 3 == 1 ? 16 : 400);
             bytes[Math.clamp(at, 0, bytes.length - 1)] ^= (byte) (1 << random.nextInt(8));
-            try (Guest g = guest(THREE)) {
-                try {
-                    stored(g).open(Files.write(folder.resolve("damaged" + round), bytes));
-                } catch (IOException e) {
-                    assertThat(e).hasMessageContaining("damaged" + round);
-                }
-                assertThat(run(g)).isEqualTo(3 * ROUNDS);
-                assertThat(g.cpu.counters.storedRegions).as("round %d", round).isLessThan(2);
-            }
+            Files.write(files.get(which), bytes);
+            Files.write(files.get(1 - which), whole[1 - which]);
+            assertThat(runAndStore(THREE, 3)).as("round %d", round).isLessThan(2);
+            assertThat(runAndStore(THREE, 3)).as("round %d", round).isEqualTo(2);
         }
     }
 }
