@@ -11,10 +11,12 @@ import org.testcontainers.utility.DockerImageName;
 
 /**
  * Times ordinary Testcontainers code, which knows nothing of the engine: until start() returns, and
- * until the server has answered. The arguments are the server and the engine's name.
+ * until the server has answered. The arguments are the server and the engine's name. Only
+ * tomcat-http has a label, which has the twin serve a page.
  */
 class Starts {
     private static final int ROUNDS = 3;
+    private static final String PAGE = "/tomcat.css";
 
     public static void main(String[] arguments) throws Exception {
         double[] started = new double[1 + ROUNDS];
@@ -33,7 +35,7 @@ class Starts {
         }
         System.out.printf(
                 Locale.ROOT,
-                "%-9s %-7s started %5.2f s, answered %5.2f s (the first time %.1f s)%n",
+                "%-11s %-7s started %5.2f s, answered %5.2f s (the first time %.1f s)%n",
                 arguments[0],
                 arguments[1],
                 median(started),
@@ -46,7 +48,13 @@ class Starts {
     }
 
     private static GenericContainer<?> server(String name) {
-        DockerImageName image = DockerImageName.parse("localhost/ready-" + name + ":1");
+        DockerImageName image = DockerImageName.parse("localhost/ready-" + name.split("-")[0] + ":1");
+        if (name.equals("tomcat-http")) {
+            return new GenericContainer<>(image)
+                    .withLabel("io.queztl.ready", "http:8080" + PAGE)
+                    .withExposedPorts(8080)
+                    .waitingFor(Wait.forHttp(PAGE));
+        }
         return name.equals("postgres")
                 ? new PostgreSQLContainer(image.asCompatibleSubstituteFor("postgres"))
                 : new GenericContainer<>(image)
@@ -62,7 +70,7 @@ class Starts {
                 statement.execute("create table t as select 1");
             }
         } else {
-            URI page = URI.create("http://127.0.0.1:" + server.getMappedPort(8080) + "/tomcat.css");
+            URI page = URI.create("http://127.0.0.1:" + server.getMappedPort(8080) + PAGE);
             try (InputStream in = page.toURL().openStream()) {
                 in.readAllBytes();
             }

@@ -9,27 +9,31 @@ import org.jspecify.annotations.Nullable;
  * The label that requests a ready snapshot, and says when its container is ready.
  *
  * @param port that must be listening; 0 if the label names none
+ * @param path that the port must serve by HTTP; empty if the label names none
  * @param text that the log must contain; empty if the label names none
  * @param onlyServers whether containers without exposed ports and health check are left out
  */
-public record ReadyLabel(int port, String text, boolean onlyServers) {
+public record ReadyLabel(int port, String path, String text, boolean onlyServers) {
     public static final String NAME = "io.queztl.ready";
 
     /** Parses the label; null if it is absent or {@code false}. */
     public static @Nullable ReadyLabel of(Map<String, String> labels) {
         String value = labels.getOrDefault(NAME, "false");
         String argument = value.substring(value.indexOf(':') + 1);
+        String port = argument.split("/", 2)[0];
         if (value.equals("false")) {
             return null;
         } else if (value.matches("|true|auto")) {
-            return new ReadyLabel(0, "", value.equals("auto"));
-        } else if (value.matches("port:[1-9][0-9]{0,4}") && Integer.parseInt(argument) <= 0xffff) {
-            return new ReadyLabel(Integer.parseInt(argument), "", false);
+            return new ReadyLabel(0, "", "", value.equals("auto"));
+        } else if (value.matches("port:[1-9][0-9]{0,4}|http:[1-9][0-9]{0,4}/[!-~]{0,2000}")
+                && Integer.parseInt(port) <= 0xffff) {
+            return new ReadyLabel(
+                    Integer.parseInt(port), argument.substring(port.length()), "", false);
         } else if (value.startsWith("log:") && !argument.isEmpty()) {
-            return new ReadyLabel(0, argument, false);
+            return new ReadyLabel(0, "", argument, false);
         }
         throw CommandException.usage(
-                "invalid label %s=%s; expected true, false, auto, port:NUMBER or log:TEXT."
+                "invalid label %s=%s; expected true, false, auto, port:NUMBER, http:PORT/PATH or log:TEXT."
                         .formatted(NAME, value));
     }
 

@@ -5,6 +5,7 @@ import io.queztl.api.request.GuestOutput;
 import io.queztl.api.spec.Guest;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
+import io.queztl.base.process.ShellText;
 import io.queztl.node.LocalNode;
 import io.queztl.store.vm.Health;
 import io.queztl.store.vm.OutputLog;
@@ -22,8 +23,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Watches a twin until it is ready and has settled. It never connects to the twin's ports, so the
- * server has seen no client. Saving too early only costs time, since each copy does the rest.
+ * Watches a twin until it is ready and has settled. Unless the label asks for it, it never connects
+ * to the twin's ports, so the server has seen no client. Saving too early only costs time, since
+ * each copy does the rest.
  */
 final class Readiness implements AutoCloseable {
     /** Prints the vCPUs, the time and the idle time before and after a pause, and the sockets. */
@@ -87,7 +89,7 @@ final class Readiness implements AutoCloseable {
             boolean silent = !readLog();
             List<MatchResult> sockets = SOCKET.matcher(report).results().toList();
             idle = isIdle(report) ? idle + 1 : 0;
-            ready = isReady(sockets) ? ready + 1 : 0;
+            ready = isReady(sockets) && (ready > 0 || servesPage()) ? ready + 1 : 0;
             if (ready >= NEVER_SETTLES
                     || ready >= SETTLED && idle >= (silent ? SETTLED : 3 * SETTLED)) {
                 requireMovable(sockets);
@@ -159,6 +161,24 @@ final class Readiness implements AutoCloseable {
                         socket.group(3).equals(LISTEN)
                                 && !socket.group(1).matches(LOOPBACK)
                                 && (plan.ports().isEmpty() || plan.ports().contains(port(socket))));
+    }
+
+    /** The request also makes the server load the code for it, which then no copy has to do. */
+    private boolean servesPage() throws IOException {
+        if (plan.label().path().isEmpty()) {
+            return true;
+        }
+        String page =
+                ShellText.quoted("http://127.0.0.1:" + plan.label().port() + plan.label().path());
+        OutputStream nothing = OutputStream.nullOutputStream();
+        return node.exec(
+                        vm.id(),
+                        Operation.Exec.script(
+                                "/dev/.queztl/busybox wget -q -Y off -O /dev/null " + page),
+                        null,
+                        nothing,
+                        nothing)
+                == 0;
     }
 
     private static int port(MatchResult socket) {

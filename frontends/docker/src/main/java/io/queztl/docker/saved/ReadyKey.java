@@ -53,6 +53,7 @@ final class ReadyKey {
         key.add(
                 List.of(
                         plan.label().port(),
+                        plan.label().path(),
                         plan.label().text(),
                         plan.ports(),
                         plan.readdressed()));

@@ -40,7 +40,7 @@ final class ReadySnapshots {
     }
 
     /** Returns the folder of an intact snapshot, or null. A damaged one is deleted. */
-    @Nullable Path find(String key) {
+    synchronized @Nullable Path find(String key) {
         Path folder = store.find(key);
         try {
             if (folder != null) {

@@ -1,6 +1,5 @@
 package io.queztl.docker.saved;
 
-import io.queztl.vmm.config.DiskConfig;
 import io.queztl.api.StopOptions;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.control.Operation;
@@ -15,7 +14,6 @@ import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.guests.oci.ImageMetadata;
 import io.queztl.guests.oci.RootDisk;
-import io.queztl.images.disk.ImageFormat;
 import io.queztl.node.Launcher;
 import io.queztl.node.LocalNode;
 import io.queztl.node.StartQueue;
@@ -24,6 +22,7 @@ import io.queztl.store.vm.PendingFiles;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
 import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
 import java.nio.file.Files;

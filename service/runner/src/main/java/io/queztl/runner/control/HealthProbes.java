@@ -9,6 +9,8 @@ import io.queztl.runner.agent.AgentSession;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.runner.agent.GuestProgram;
 import io.queztl.runner.agent.HostDelay;
+import io.queztl.store.snapshot.RestoredState;
+import io.queztl.store.snapshot.SavedContainer;
 import io.queztl.store.vm.Health;
 import io.queztl.store.vm.VmLock;
 import io.queztl.vmm.builder.VirtualMachine;
@@ -62,6 +64,9 @@ public final class HealthProbes implements AutoCloseable {
     private final ProcessSettings settings;
     private final Thread thread;
 
+    /** A saved container has started already, so its first check does not wait for the interval. */
+    private boolean checkAtOnce;
+
     private volatile Health health = Health.UNKNOWN;
 
     /** Cached once the guest has resolved the check's user. */
@@ -80,6 +85,10 @@ public final class HealthProbes implements AutoCloseable {
         this.machine = machine;
         this.agent = agent;
         clock = machine.clock();
+        if (lock != null) {
+            RestoredState state = RestoredState.of(lock.vm().folder());
+            checkAtOnce = state.willResume() && SavedContainer.isIn(state.snapshot());
+        }
         if (lock != null && lock.isIncoming()) {
             health = Objects.requireNonNullElse(lock.vm().health(), Health.UNKNOWN);
         }
@@ -135,7 +144,8 @@ public final class HealthProbes implements AutoCloseable {
                                 && health.status() == Health.Status.STARTING;
                 long interval = early ? check.startIntervalMillis() : check.intervalMillis();
                 Load pause = new Load();
-                sleep(Math.max(interval, PAUSE_FACTOR * took));
+                sleep(checkAtOnce ? 0 : Math.max(interval, PAUSE_FACTOR * took));
+                checkAtOnce = false;
                 boolean starts =
                         since(start) < check.startMillis()
                                 || since(start) < MIN_START_MILLIS && pause.isBusy();

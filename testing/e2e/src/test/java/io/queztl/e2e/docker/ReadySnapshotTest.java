@@ -116,6 +116,27 @@ class ReadySnapshotTest extends DockerFixture {
         assertThat(reason(first)).isEqualTo("it has run before");
     }
 
+    @Test
+    void pageAndHealthCheck_areAwaited() throws Exception {
+        String late = "httpd -h /data; sleep 3; echo late >/data/index.html; echo done; sleep 1000";
+        String web = run("-l io.queztl.ready=http:80/ -v /data -p 80", late);
+        assertThat(page(web)).isEqualTo("late");
+        assertThat(snapshot(web)).isNotEmpty();
+
+        String checked =
+                line(
+                        "run -d -v /data --health-interval 1h " + READY,
+                        "--health-cmd=cat /data/index.html",
+                        image,
+                        "sh",
+                        "-c",
+                        late);
+        assertThat(line("logs", checked)).isEqualTo("done");
+        while (!line("inspect -f {{.State.Health.Status}}", checked).equals("healthy")) {
+            Thread.sleep(100);
+        }
+    }
+
     /** Returns what a container has read at its start, and its token. */
     private String inputs(String variable, String copied) throws Exception {
         line(
