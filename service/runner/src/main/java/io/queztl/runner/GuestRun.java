@@ -147,7 +147,8 @@ final class GuestRun {
             Privileges.drop();
             incoming.run(vm, socket);
         }
-        Thread memory = IdleMemory.watch(built.accelerator()::dropCold, vm::trim);
+        Thread memory =
+                IdleMemory.watch(built.accelerator()::dropCold, translations::release, vm::trim);
         Outcome outcome;
         OptionalInt pipedStatus;
         try (ShutdownHook _ = ShutdownHook.add("queztl-shutdown", this::shutDown);

@@ -28,6 +28,11 @@ public final class TranslatedCode {
         code.close();
     }
 
+    /** See {@link StoredCode#release}. */
+    public void release() throws InterruptedException {
+        code.release();
+    }
+
     /** See {@link StoredCode#collect}. */
     public int collect() {
         return code.collect();

@@ -27,6 +27,7 @@ public final class Mmap {
     /** What one entry of the second highest kind of page tables covers. */
     private static final long TABLES = 1 << 30;
 
+    private static final int MADV_DONTNEED = 4;
     private static final int MADV_REMOVE = 9;
     private static final int MADV_HUGEPAGE = 14;
     private static final int MADV_NOHUGEPAGE = 15;
@@ -214,6 +215,11 @@ public final class Mmap {
      */
     public static void preferHugePages(MemorySegment pages) {
         MADVISE.once(pages.address(), pages.byteSize(), MADV_HUGEPAGE);
+    }
+
+    /** Gives whole pages of an {@link #anonymous} mapping back; their content is lost. */
+    public static void release(MemorySegment pages) {
+        MADVISE.once(pages.address(), pages.byteSize(), MADV_DONTNEED);
     }
 
     /** Asks for small pages only, so that a sparsely used range takes little memory. */

@@ -26,15 +26,18 @@ public final class IdleMemory {
     private static final long GROWTH_BYTES = 128 << 20;
 
     private final Runnable dropCaches;
+    private final Trim code;
     private final Trim guest;
     private Duration seen = Duration.ZERO;
     private long usedThen;
 
     /**
      * @param dropCaches drops what can be recomputed
+     * @param code drops machine code, which only an idle guest can spare
      * @param guest releases the memory that the guest does not need
      */
-    private IdleMemory(Runnable dropCaches, Trim guest) {
+    private IdleMemory(Runnable dropCaches, Trim code, Trim guest) {
+        this.code = code;
         this.dropCaches = dropCaches;
         this.guest = guest;
     }
@@ -47,11 +50,11 @@ public final class IdleMemory {
     }
 
     /** Starts a thread that manages this process's memory until it is interrupted. */
-    public static Thread watch(Runnable dropCaches, Trim guest) {
+    public static Thread watch(Runnable dropCaches, Trim code, Trim guest) {
         return Thread.ofPlatform()
                 .daemon()
                 .name("queztl-memory")
-                .start(new IdleMemory(dropCaches, guest)::watch);
+                .start(new IdleMemory(dropCaches, code, guest)::watch);
     }
 
     /** Releases memory now, unconditionally, for a guest that will be idle. */
@@ -76,6 +79,7 @@ public final class IdleMemory {
         boolean idle = cpuTime().minus(seen).compareTo(IDLE) <= 0;
         if (used() - usedThen > (idle ? WORTH_BYTES : Math.max(usedThen, GROWTH_BYTES))) {
             if (idle) {
+                code.run();
                 release(dropCaches, guest);
             } else {
                 dropCaches.run();

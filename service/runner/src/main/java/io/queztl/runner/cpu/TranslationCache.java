@@ -90,6 +90,13 @@ public final class TranslationCache implements AutoCloseable {
         due.release();
     }
 
+    /** Frees the memory of the loaded translations, for a guest that is idle. */
+    public void release() throws InterruptedException {
+        if (code != null) {
+            code.release();
+        }
+    }
+
     private void writeWhenDue(TranslatedCode own, String key, CountDownLatch done) {
         try {
             int pauses = 0;

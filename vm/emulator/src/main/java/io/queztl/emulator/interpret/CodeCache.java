@@ -445,6 +445,10 @@ public final class CodeCache {
     /** Drops everything, because the CPU has other features now. */
     synchronized void dropAll() {
         storedCode = null;
+        dropPages();
+    }
+
+    synchronized void dropPages() {
         pages.all().forEach(this::drop);
     }
 

@@ -12,6 +12,8 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
@@ -31,11 +33,16 @@ final class HotMachineCode {
     /** Guest instructions in a region, about. From 60 to 300 it makes no difference. */
     private static final int MAX_SIZE = Integer.getInteger("queztl.cpu.region", 300);
 
+    /** An idle Linux wakes more often. */
+    private static final int RELEASE_SECONDS = 5;
+
     private static final System.Logger LOG = System.getLogger(HotMachineCode.class.getName());
 
     private final CodeCache codeCache;
     private final Shared shared;
     private final HostCode code;
+
+    private volatile @Nullable CountDownLatch release;
 
     /** Never waited for: a vCPU blocked on it could not pause for another vCPU. */
     private final ReentrantLock lock = new ReentrantLock();
@@ -70,13 +77,7 @@ final class HotMachineCode {
         }
         try {
             if (code.isFull()) {
-                shared.exclusive.begin(c);
-                try {
-                    code.empty(shared.sight);
-                    shared.exclusive.forEach(cpu -> cpu.mem.forgetHostCode());
-                } finally {
-                    shared.exclusive.end(c);
-                }
+                empty(c);
             }
             translate(b, c.rip);
         } catch (RuntimeException e) {
@@ -85,6 +86,43 @@ final class HotMachineCode {
             LOG.log(System.Logger.Level.WARNING, "cannot translate guest code: " + e);
         } finally {
             lock.unlock();
+        }
+    }
+
+    private void empty(Cpu c) {
+        shared.exclusive.begin(c);
+        try {
+            code.empty(shared.sight);
+            shared.exclusive.forEach(cpu -> cpu.mem.forgetHostCode());
+        } finally {
+            shared.exclusive.end(c);
+        }
+    }
+
+    /** Has the next vCPU that wakes drop all code, and waits a while for that. */
+    void release() throws InterruptedException {
+        CountDownLatch done = new CountDownLatch(1);
+        release = done;
+        try {
+            boolean _ = done.await(RELEASE_SECONDS, TimeUnit.SECONDS);
+        } finally {
+            release = null;
+        }
+    }
+
+    /** To be called by a vCPU between two instructions. */
+    void releaseIfRequested(Cpu c) {
+        CountDownLatch done = release;
+        if (done != null && lock.tryLock()) {
+            try {
+                release = null;
+                codeCache.dropPages();
+                empty(c);
+                code.trim();
+                done.countDown();
+            } finally {
+                lock.unlock();
+            }
         }
     }
 

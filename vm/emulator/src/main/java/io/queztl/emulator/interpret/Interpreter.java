@@ -597,6 +597,9 @@ public final class Interpreter {
         }
         noteWrites();
         JvmCompilers.look(c);
+        if (codeCache.hotMachineCode instanceof HotMachineCode host) {
+            host.releaseIfRequested(c);
+        }
         if (!busy && (c.instructions > BUSY || c.counters.userInstructions > BUSY_USER)) {
             becomeBusy();
         }

@@ -29,6 +29,9 @@ public final class StoredCode {
     /** For the predictor: so many instructions are loaded in the time that one is decoded. */
     private static final int LOADS_PER_DECODING = 3;
 
+    /** The loaded code that an idle VM may keep. */
+    private static final int IDLE_BYTES = 12 << 20;
+
     /** Bounds the heap that {@link #collect} takes. */
     private static final int MAX_COLLECTED = 8192;
 
@@ -72,6 +75,17 @@ public final class StoredCode {
     public void close() throws IOException {
         if (source instanceof Source from) {
             from.archive.close();
+        }
+    }
+
+    /**
+     * Drops the code of an idle VM that has loaded much. Most of that has run once or never, and
+     * the rest is quickly loaded again.
+     */
+    public void release() throws InterruptedException {
+        if (code.loadedBytes() > IDLE_BYTES
+                && shared.codeCache.hotMachineCode instanceof HotMachineCode host) {
+            host.release();
         }
     }
 

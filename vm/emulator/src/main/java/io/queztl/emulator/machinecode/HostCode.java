@@ -56,6 +56,7 @@ public final class HostCode {
 
     private int count;
     private int used;
+    private int loaded;
 
     private final Routines routines;
 
@@ -148,6 +149,7 @@ public final class HostCode {
         regions = new HostRegion[1024];
         count = 0;
         used = start;
+        loaded = 0;
         int valid = 0;
         int instructions = 0;
         for (int k = 0; k < length; k++) {
@@ -159,6 +161,16 @@ public final class HostCode {
             }
         }
         sight.evicted(valid, instructions, 0);
+    }
+
+    /** Returns how many bytes of the code are from an archive. */
+    public synchronized int loadedBytes() {
+        return loaded;
+    }
+
+    /** Gives the memory behind the last region back to the host. */
+    public synchronized void trim() {
+        Mmap.release(bytes.asSlice(used + 4095 & -4096));
     }
 
     /** Whether a region's code is still there: others may invalidate one while it is dropped. */
@@ -236,6 +248,7 @@ public final class HostCode {
             }
         }
         used += r.bytes + 63 & -64;
+        loaded += r.bytes;
         add(r);
         return true;
     }
