@@ -114,12 +114,14 @@ public final class RootDisk {
         boolean _ = Images.record(file, ImageFormat.QCOW2);
     }
 
-    /** Enlarges an overlay and its file system, unless they have this size. */
+    /** Enlarges an overlay and its file system, unless they lack less than 1 % of this size. */
     public static void grow(DiskConfig disk, long bytes) {
         try (DiskImage opened =
                 Images.open(
                         disk.location(), disk.format(), new ImageOptions(false, disk.overlay()))) {
-            Ext4Growth.grow(opened, bytes);
+            if (opened.size() < bytes - bytes / 100) {
+                Ext4Growth.grow(opened, bytes);
+            }
         } catch (IOException e) {
             throw failed(Path.of(disk.location()), e);
         }
