@@ -43,6 +43,7 @@ class TestcontainersTest extends OwnFoldersFixture {
                             "page: " + new String(in.readAllBytes(), StandardCharsets.UTF_8));
                 }
                 System.out.print("exec: " + server.execInContainer("uname").getStdout());
+                System.out.println(server.getContainerInfo().getRawValues().get("ReadySnapshot"));
             }
         }
     }
@@ -58,6 +59,14 @@ class TestcontainersTest extends OwnFoldersFixture {
             assertThat(Tool.run(tests)).contains("page: copied\n", "exec: Linux\n");
             assertThat(own.done("images")).contains(image.replaceFirst(":1$", ""));
             assertThat(own.done("ps", "-aq")).isEmpty();
+            assertThat(folder.resolve("queztl/ready")).doesNotExist();
+
+            // Each run has other labels, ports and file times, and both get the same snapshot.
+            tests.environment().put("QUEZTL_READY", "true");
+            for (int run = 0; run < 2; run++) {
+                assertThat(Tool.run(tests)).contains("page: copied\n", "Used=true");
+            }
+            assertThat(own.done("prune", "-f", "ready")).hasLineCount(1);
         } finally {
             registry.stop(0);
             own.run("rmi", "-f", image);
