@@ -306,11 +306,15 @@ final class Locator {
     /** Returns the node for a file that has a name in a directory, retained for the caller. */
     int place(int directory, String name, FileStatus status) {
         int there = tree.find(directory, name);
-        if (there >= 0 && nodes.id(there) != 0 && is(there, status)) {
+        int known = nodes.identities.node(share.identity(status));
+        // In a copy of the folder, the guest may have found this file by another link first.
+        if (there >= 0
+                && nodes.id(there) != 0
+                && (known == 0 || nodes.identities.of(there) != null)
+                && is(there, status)) {
             tree.keep(there);
             return there;
         }
-        int known = nodes.identities.node(share.identity(status));
         if (known != 0 && nodes.type(known) == status.type() && !isMountedTwice(known, directory)) {
             tree.keep(known);
             move(known, directory, name);

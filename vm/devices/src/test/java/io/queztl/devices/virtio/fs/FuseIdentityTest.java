@@ -160,6 +160,17 @@ class FuseIdentityTest extends FuseFixture {
     }
 
     @Test
+    void hardLinksInACopyOfTheFolder_shareANode() throws Exception {
+        lookUp("file");
+        VirtioFsState saved = state();
+        shared = Files.createDirectory(temporary.resolve("copy"));
+        Files.createLink(shared.resolve("link"), Files.createFile(shared.resolve("file")));
+        replaceDevice(share(false, false));
+        restoreFiles(saved);
+        assertThat(lookUp("link")).isEqualTo(lookUp("file"));
+    }
+
+    @Test
     void deletedOpenFile_isPartOfTheState_alsoInAReadOnlyShare() throws Exception {
         long reader = ok(OPEN, lookUp("file"), 0, 0).getLong();
         long writer = open("file");
