@@ -18,6 +18,8 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.Base64;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.Consumer;
@@ -227,17 +229,41 @@ final class VmRoutes {
 
     private void exec(Exchange exchange) throws Problem, IOException {
         JsonObject body = exchange.body();
-        String input = body.textOrNull("input");
+        byte[] bytes = input(body);
         Operation.Exec program = VmJson.program(body);
-        byte[] bytes = input == null ? new byte[0] : input.getBytes(StandardCharsets.UTF_8);
         InputSource in = InputSource.of(new ByteArrayInputStream(bytes));
         GuestOutput out = new GuestOutput();
         GuestOutput errors = new GuestOutput();
         exchange.request().addIdleTimeoutListener(e -> false);
         Map<String, Object> result = new LinkedHashMap<>();
         result.put("status", node.exec(exchange.path("vm"), program, in, out, errors));
-        result.put("output", out.toString(StandardCharsets.UTF_8));
-        result.put("errors", errors.toString(StandardCharsets.UTF_8));
+        putOutput(result, "output", out.toByteArray());
+        putOutput(result, "errors", errors.toByteArray());
         exchange.json(200, result);
+    }
+
+    private static byte[] input(JsonObject body) throws Problem {
+        String text = body.textOrNull("input");
+        String encoded = body.textOrNull("inputBase64");
+        if (encoded == null) {
+            return text == null ? new byte[0] : text.getBytes(StandardCharsets.UTF_8);
+        }
+        if (text != null) {
+            throw new Problem(400, "'input' and 'inputBase64' exclude each other; leave one out.");
+        }
+        try {
+            return Base64.getDecoder().decode(encoded);
+        } catch (IllegalArgumentException e) {
+            throw new Problem(400, "'inputBase64' must be Base64 without line breaks.");
+        }
+    }
+
+    /** Adds a stream as text, and also as Base64 if the text has lost bytes. */
+    private static void putOutput(Map<String, Object> result, String name, byte[] bytes) {
+        String text = new String(bytes, StandardCharsets.UTF_8);
+        result.put(name, text);
+        if (!Arrays.equals(text.getBytes(StandardCharsets.UTF_8), bytes)) {
+            result.put(name + "Base64", Base64.getEncoder().encodeToString(bytes));
+        }
     }
 }

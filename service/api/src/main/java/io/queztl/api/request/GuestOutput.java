@@ -30,4 +30,9 @@ public final class GuestOutput extends OutputStream {
     public String toString(Charset charset) {
         return collected.toString(charset);
     }
+
+    /** What was collected. */
+    public byte[] toByteArray() {
+        return collected.toByteArray();
+    }
 }

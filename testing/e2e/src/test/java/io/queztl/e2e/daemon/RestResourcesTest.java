@@ -123,6 +123,12 @@ class RestResourcesTest extends OwnFoldersFixture {
                 {'name':'a','command':['sleep 100000'],'volumes':['data:/data'],
                  'health':{'test':['CMD-SHELL','test -e /data/ready'],'intervalMillis':200,'retries':1}}
                 """);
+        JsonNode bytes = post("/v1/vms/a/exec", "{'command':['cat'],'inputBase64':'Y2Fm6Q=='}");
+        assertThat(bytes.path("outputBase64").asString()).isEqualTo("Y2Fm6Q==");
+        assertThat(bytes.path("output").asString()).isEqualTo("caf\ufffd");
+        assertThat(bytes.has("errorsBase64")).isFalse();
+        assertThat(refused(400, "/v1/vms/a/exec", "{'command':['cat'],'inputBase64':'?'}"))
+                .contains("Base64");
         shell("a", "echo yes >/data/ready");
         awaitHealth("a", "healthy");
         assertThat(data.resolve("ready")).hasContent("yes");
