@@ -48,6 +48,7 @@ import org.jspecify.annotations.Nullable;
  * @param agent whether the guest starts the agent for {@code exec} and similar commands
  * @param piped whether the agent carries the streams of the guest's command
  * @param prebooted whether the guest waits for its settings or command; see {@link Preboot}
+ * @param generic whether the cloud kernel was found to lack a driver
  */
 public record GuestDevices(
         List<DeviceConfig> all,
@@ -55,7 +56,8 @@ public record GuestDevices(
         Map<String, String> mounts,
         boolean agent,
         boolean piped,
-        boolean prebooted) {
+        boolean prebooted,
+        boolean generic) {
     /** Returns the devices of a VM. Pipes need the agent port even if nothing else does. */
     public static GuestDevices of(Home home, VmSpec spec, boolean piped) {
         List<DeviceConfig> all = new ArrayList<>();
@@ -98,7 +100,7 @@ public record GuestDevices(
                 prebooted
                         && spec.guest() instanceof Guest.Image
                         && !spec.devices(ShareConfig.class).isEmpty();
-        return new GuestDevices(all, root, spec.mounts(), agent, carried, prebooted);
+        return new GuestDevices(all, root, spec.mounts(), agent, carried, prebooted, false);
     }
 
     /** Chooses a share's protocol, and whether the guest fills it with the image's files. */
@@ -141,6 +143,10 @@ public record GuestDevices(
      * now, the shares use 9P, as they did then.
      */
     GuestDevices withDrivers(Home home, Guest.Linux linux, Consumer<String> progress) {
+        if (cloudKernelLacksDriver(home, linux, progress)) {
+            return new GuestDevices(all, root, mounts, agent, piped, prebooted, true)
+                    .withDrivers(home, linux, progress);
+        }
         if (hasScreen() && GuestKernel.custom(home, linux) == null) {
             fetchScreenDrivers(home, progress);
         }
@@ -156,6 +162,21 @@ public record GuestDevices(
                 StockGuest.obtainWith(
                         CacheFolder.of(home), flavour(), StockModules.VIRTIO_FS, progress);
         return StockModules.has(guest.modules(), StockModules.VIRTIO_FS) ? this : withNineP();
+    }
+
+    /** Unlike Debian's, Ubuntu's has no drivers for the watchdog and pvpanic. */
+    private boolean cloudKernelLacksDriver(
+            Home home, Guest.Linux linux, Consumer<String> progress) {
+        boolean watchdog = has(WatchdogConfig.class);
+        boolean panic = has(PanicConfig.class);
+        if (!watchdog && !panic
+                || flavour() != StockGuest.Flavour.CLOUD
+                || GuestKernel.custom(home, linux) != null) {
+            return false;
+        }
+        Path modules = StockGuest.obtain(CacheFolder.of(home), progress).modules();
+        return watchdog && !StockModules.has(modules, StockModules.WATCHDOG)
+                || panic && !StockModules.has(modules, StockModules.PANIC);
     }
 
     /** Earlier versions did not keep these drivers when they fetched the kernel. */
@@ -174,7 +195,7 @@ public record GuestDevices(
         List<DeviceConfig> others = new ArrayList<>(all);
         others.replaceAll(device ->
                 device instanceof ShareConfig s ? s.with(s.fill(), Protocol.NINEP) : device);
-        return new GuestDevices(others, root, mounts, agent, piped, prebooted);
+        return new GuestDevices(others, root, mounts, agent, piped, prebooted, generic);
     }
 
     /** Returns the drivers to load: only those with a device, since loading takes time. */
@@ -257,7 +278,7 @@ public record GuestDevices(
 
     /** Returns the flavour of Debian's kernel that has the drivers for these devices. */
     public StockGuest.Flavour flavour() {
-        return uses(Protocol.NINEP) || hasScreen() || hasAssigned()
+        return generic || uses(Protocol.NINEP) || hasScreen() || hasAssigned()
                 ? StockGuest.Flavour.GENERIC
                 : StockGuest.Flavour.CLOUD;
     }

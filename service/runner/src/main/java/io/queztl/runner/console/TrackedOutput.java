@@ -5,13 +5,22 @@ import java.io.OutputStream;
 
 /** Forwards the output of a guest's console, and records whether there was any. */
 public final class TrackedOutput extends OutputStream {
+    /** Room for a few warnings, but not for an oops or a boot log. */
+    private static final int WARNING_BYTES = 512;
+
     private final OutputStream target;
     private volatile boolean used;
+    private int count;
+    private boolean withinLine;
 
     public TrackedOutput(OutputStream target) {
         this.target = target;
     }
 
+    /**
+     * Whether there was more than a few lines of the kernel's log, which start with their time in
+     * brackets.
+     */
     public boolean isUsed() {
         return used;
     }
@@ -23,8 +32,15 @@ public final class TrackedOutput extends OutputStream {
 
     @Override
     public void write(byte[] bytes, int start, int length) throws IOException {
-        used = true;
+        track(bytes, start, length);
         target.write(bytes, start, length);
+    }
+
+    private synchronized void track(byte[] bytes, int start, int length) {
+        for (int at = start; at < start + length && !used; at++) {
+            used = ++count > WARNING_BYTES || !withinLine && bytes[at] != '[';
+            withinLine = bytes[at] != '\n';
+        }
     }
 
     @Override

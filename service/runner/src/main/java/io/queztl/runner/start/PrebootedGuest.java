@@ -198,7 +198,8 @@ public final class PrebootedGuest {
 
     /**
      * Waits until the guest is pre-booted. Returns false if it has printed anything, since a
-     * restored guest would not print that again. A distribution's boot messages are not missed.
+     * restored guest would not print that again. A distribution's boot messages are not missed, nor
+     * a kernel's warnings about the host's CPU.
      */
     private boolean awaitCacheable() throws InterruptedException {
         built.vm().prepareSaving();
