@@ -76,7 +76,7 @@ Architecture: $(dpkg --print-architecture)
 Maintainer: Queztl <queztl@localhost>
 Installed-Size: $(du -sk "$root/usr" | cut -f 1)
 Depends: libc6, zlib1g
-Recommends: uidmap
+Recommends: uidmap, gpgv
 Section: admin
 Priority: optional
 Description: runs Linux VMs without KVM and without root

@@ -4,8 +4,12 @@ import io.queztl.linux.UcxLibrary.Function;
 import java.io.Closeable;
 import java.io.IOException;
 import java.lang.foreign.Arena;
+import java.lang.foreign.FunctionDescriptor;
+import java.lang.foreign.Linker;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.MethodType;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
@@ -17,6 +21,7 @@ import org.jspecify.annotations.Nullable;
 public final class UcxStream implements Closeable {
     private static final int BUFFER = 64 << 10;
     private static final long FIRST_FIELD = 1;
+    private static final long ERROR_HANDLER_FIELD = 4, ERROR_HANDLER = 24;
     private static final int THREAD_MODE_SERIALIZED = 1;
     private static final int IN_PROGRESS = 1, BUSY = -15, LAST_ERROR = -100;
     private static final short POLLIN = 1;
@@ -100,10 +105,29 @@ public final class UcxStream implements Closeable {
     public synchronized void connect(byte[] address) throws IOException {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment parameters = parameters(arena);
-            parameters.set(Libc.LONG, 0, FIRST_FIELD);
+            parameters.set(Libc.LONG, 0, FIRST_FIELD | ERROR_HANDLER_FIELD);
+            parameters.set(Libc.LONG, ERROR_HANDLER, errorHandler().address());
             parameters.set(
                     Libc.LONG, 8, arena.allocateFrom(ValueLayout.JAVA_BYTE, address).address());
             endpoint = create("ucp_ep_create", worker, parameters.address());
+        }
+    }
+
+    /**
+     * Returns a C function that closes this end. Without one, an error of an RDMA transport aborts
+     * the process. The error mode stays the default, since the other excludes shared memory.
+     */
+    @SuppressWarnings("restricted")
+    private MemorySegment errorHandler() {
+        try {
+            return Linker.nativeLinker()
+                    .upcallStub(
+                            MethodHandles.lookup()
+                                    .bind(this, "close", MethodType.methodType(void.class)),
+                            FunctionDescriptor.ofVoid(),
+                            Arena.global());
+        } catch (ReflectiveOperationException e) {
+            throw new IllegalStateException(e);
         }
     }
 

@@ -235,8 +235,10 @@ final class Bootstrap {
         String advice =
                 root
                         ? "check the network and the host's apt sources."
-                        : "run it as root once, or install the package uidmap and add this user to"
-                                + " /etc/subuid and /etc/subgid.";
+                        : DebianHost.restrictsNamespaces()
+                                ? DebianHost.APPARMOR_ADVICE + "."
+                                : "run it as root once, or install the package uidmap and add this user to"
+                                        + " /etc/subuid and /etc/subgid.";
         String message = "cannot build Debian: mmdebstrap failed: %s; %s".formatted(cause, advice);
         return damage == null
                 ? new CommandException(ErrorCode.HOST_FAILURE, message)

@@ -18,6 +18,9 @@ public final class DebianHost {
 
     private static final int LIMIT_SECONDS = 10;
 
+    static final String APPARMOR_ADVICE =
+            "AppArmor restricts user namespaces, so mmdebstrap must be the installed package, with uidmap; or build it as root";
+
     private DebianHost() {}
 
     /**
@@ -52,9 +55,24 @@ public final class DebianHost {
         try {
             return probe.waitFor(LIMIT_SECONDS, TimeUnit.SECONDS) && probe.exitValue() == 0
                     ? null
-                    : "'unshare --map-root-user --mount true' fails; allow user namespaces, or build it as root";
+                    : restrictsNamespaces()
+                            ? APPARMOR_ADVICE
+                            : "'unshare --map-root-user --mount true' fails; allow user namespaces, or build it as root";
         } finally {
             probe.destroyForcibly();
+        }
+    }
+
+    /**
+     * Whether only programs with an AppArmor profile may use user namespaces, as on Ubuntu 24.04.
+     */
+    static boolean restrictsNamespaces() {
+        try {
+            return Files.readAllLines(
+                            Path.of("/proc/sys/kernel/apparmor_restrict_unprivileged_userns"))
+                    .contains("1");
+        } catch (IOException e) {
+            return false;
         }
     }
 

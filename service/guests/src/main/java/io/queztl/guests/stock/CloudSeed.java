@@ -106,7 +106,7 @@ public record CloudSeed(
 
     /** The files, by name. */
     Map<String, byte[]> files() {
-        byte[] data = userData.length == 0 ? configuration("") : userData;
+        byte[] data = userData.length == 0 ? configuration("", true) : userData;
         Map<String, Object> meta = new LinkedHashMap<>();
         meta.put("instance-id", "queztl-" + id(data));
         if (firstBoot.hostName() != null) {
@@ -115,7 +115,7 @@ public record CloudSeed(
         Map<String, byte[]> files = new LinkedHashMap<>();
         files.put("meta-data", utf8(Json.write(meta) + "\n"));
         boolean own = userData.length == 0 && user != null;
-        files.put("user-data", own ? configuration(adaptation()) : data);
+        files.put("user-data", own ? configuration(adaptation(), false) : data);
         if (vendorData != null) {
             files.put("vendor-data", utf8(vendorData));
         } else if (firstBoot.hostName() != null) {
@@ -161,8 +161,10 @@ public record CloudSeed(
      *
      * @param before a script that runs before the user's commands, or empty; it is not part of the
      *     instance id, so that changing it does not set disks up again
+     * @param forId keeps an account's empty list of keys, which cloud-init rejects, but existing
+     *     instance ids include
      */
-    private byte[] configuration(String before) {
+    private byte[] configuration(String before, boolean forId) {
         Map<String, Object> all = new LinkedHashMap<>();
         if (user != null) {
             Map<String, Object> account = new LinkedHashMap<>();
@@ -170,7 +172,9 @@ public record CloudSeed(
             account.put("shell", "/bin/bash");
             account.put("sudo", "ALL=(ALL) NOPASSWD:ALL");
             account.put("lock_passwd", true);
-            account.put("ssh_authorized_keys", firstBoot.keys());
+            if (forId || !firstBoot.keys().isEmpty()) {
+                account.put("ssh_authorized_keys", firstBoot.keys());
+            }
             all.put("users", List.of(account));
         } else if (!firstBoot.keys().isEmpty()) {
             all.put("ssh_authorized_keys", firstBoot.keys());

@@ -150,4 +150,11 @@ class CloudSeedTest {
         assertThat(List.of("", "Me", "1a", "a b", "a:b", "a\n", "-a", "a".repeat(33)))
                 .noneMatch(CloudInit::isUserName);
     }
+
+    @Test
+    void userWithoutKeys_getsNoEmptyList() {
+        CloudSeed seed =
+                new CloudSeed(new FirstBoot(List.of(), null), "me", List.of(), new byte[0]);
+        assertThat(seed.files().get("user-data")).asString().doesNotContain("ssh_authorized_keys");
+    }
 }

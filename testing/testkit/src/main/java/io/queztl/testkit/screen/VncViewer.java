@@ -136,7 +136,11 @@ public final class VncViewer implements AutoCloseable {
                 }
                 case SIZE -> resized(w, h);
                 case EXTENDED_SIZE -> {
-                    in.skipNBytes(3 + 16L * in.readUnsignedByte());
+                    int screens = in.readInt() >>> 24;
+                    if (in.readInt() == 0) {
+                        throw new IOException("a screen with the id 0, which LibVNCClient ignores");
+                    }
+                    in.skipNBytes(16L * screens - Integer.BYTES);
                     resized(w, h);
                 }
                 default -> throw new IOException("unknown encoding " + encoding);

@@ -43,6 +43,7 @@ record Zygote(int process, SystemCallListener listener) {
     /** CLONE_VM, CLONE_FILES and CLONE_VFORK. */
     private static final int AS_HELPER = 0x4500;
 
+    private static final int EBUSY = 16;
     private static final int MADVISE = 28, DONT_FORK = 10, DO_FORK = 11;
     private static final long ALL_ADDRESSES = (1L << 47) - StubLayout.PAGE;
 
@@ -78,6 +79,10 @@ record Zygote(int process, SystemCallListener listener) {
             MemorySegment.copy(program, 0, arguments, JAVA_BYTE, PROGRAM, program.length);
             code.call(arguments);
             ChildProcesses.reap(result(arguments, HELPER, "clone"));
+            if ((int) arguments.get(JAVA_LONG, LISTENER) == -EBUSY) {
+                throw new IllegalStateException(
+                        "another program holds this process's one seccomp listener; on WSL2, turn mirrored networking off");
+            }
             SystemCallListener listener =
                     new SystemCallListener(result(arguments, LISTENER, "seccomp"));
             try {

@@ -6,7 +6,12 @@ import io.queztl.linux.RadosClient;
 import io.queztl.linux.RbdHandle;
 import io.queztl.linux.RbdPool;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.InterruptedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Map;
@@ -29,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class CephSession implements AutoCloseable {
     static final int EPERM = 1, ENOENT = 2, EACCES = 13, EBUSY = 16, EEXIST = 17, EROFS = 30;
-    static final int ENOTEMPTY = 39, ESHUTDOWN = 108, ETIMEDOUT = 110;
+    static final int EIO = 5, ENOTEMPTY = 39, ESHUTDOWN = 108, ETIMEDOUT = 110;
 
     private static final Map<String, String> OVERRIDES =
             Map.of(
@@ -201,6 +206,11 @@ final class CephSession implements AutoCloseable {
         try {
             created.connect();
         } catch (LinuxException e) {
+            if (e.errno() == EIO && hasNewKey(created.get("keyring"))) {
+                throw other(
+                        "this librbd cannot read the key of type aes256k in the keyring %s; install a librbd that can, such as Ceph 20.2.4's, or use a key of type aes"
+                                .formatted(created.get("keyring")));
+            }
             String monitors = created.get("mon_host");
             throw switch (e.errno()) {
                 case EPERM, EACCES ->
@@ -224,6 +234,23 @@ final class CephSession implements AutoCloseable {
                                                         created.get("keyring")));
             };
         }
+    }
+
+    /**
+     * A key starts with its type, and 2 is "Ag" in Base64. Ceph reads the first keyring that
+     * exists.
+     */
+    private static boolean hasNewKey(String keyrings) {
+        for (String file : keyrings.split("[,; ]+", -1)) {
+            try (InputStream in = Files.newInputStream(Path.of(file))) {
+                return new String(in.readNBytes(1 << 16), StandardCharsets.ISO_8859_1)
+                        .lines()
+                        .anyMatch(line -> line.matches("\\s*key\\s*=\\s*Ag.*"));
+            } catch (IOException | InvalidPathException e) {
+                // Ceph has skipped it, too.
+            }
+        }
+        return false;
     }
 
     /** Opens the pool of a name until the session ends; in a step only. */

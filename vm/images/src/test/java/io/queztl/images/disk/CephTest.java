@@ -309,6 +309,12 @@ class CephTest {
                 Kind.OTHER,
                 "refused the key of client.queztl",
                 () -> with("CEPH_KEYRING", keyring.toString()).exists(name));
+        Files.writeString(
+                keyring, "[client.queztl]\nkey = AgAAAAAAAAAAACAA" + "A".repeat(43) + "=\n");
+        fails(
+                Kind.OTHER,
+                "type aes256k",
+                () -> with("CEPH_KEYRING", keyring.toString()).exists(name));
         assertThat(new Ceph(Map.of()).exists(RbdName.parse(server.location("missing")))).isFalse();
     }
 

@@ -171,7 +171,7 @@ final class UpdateSender {
                 new Area(cause, result, size.width(), size.height()),
                 RfbLayout.EXTENDED_DESKTOP_SIZE);
         out.writeInt(1 << 24); // one screen, and padding
-        out.writeInt(0);
+        out.writeInt(1); // its id; LibVNCClient ignores a screen with 0
         area(size);
         out.writeInt(0);
     }
