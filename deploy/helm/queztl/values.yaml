@@ -36,6 +36,20 @@ autoscaling:
   # Of the requested CPUs.
   cpuPercent: 70
 
+networkPolicy:
+  # Only the release's pods reach the cluster's ports, 7450 to 7499.
+  enabled: true
+  # The pods, and so their guests, reach only each other, DNS, public addresses and what 'egress' allows.
+  restrictEgress: false
+  # Further egress rules, such as for Ceph or a private registry.
+  egress: []
+
+kvm:
+  # The resource by which a device plugin offers /dev/kvm, such as devices.kubevirt.io/kvm.
+  resource: ""
+  # The id of the hosts' group that may open the device, unless all users may.
+  group: null
+
 # Options of 'queztl daemon', such as [--log, json].
 daemonArgs: []
 # Further variables, volumes and mounts of the pods, such as Ceph's configuration.

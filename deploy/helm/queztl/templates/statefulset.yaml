@@ -29,6 +29,9 @@ spec:
         runAsGroup: {{ int . }}
         fsGroup: {{ int . }}
         {{- end }}
+        {{- with (.Values.kvm).group }}
+        supplementalGroups: [{{ int . }}]
+        {{- end }}
         # Otherwise each start would change the modes of the files in VMs' volumes.
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
@@ -96,7 +99,11 @@ spec:
             periodSeconds: 20
             timeoutSeconds: 15
             failureThreshold: 6
-          {{- with .Values.resources }}
+          {{- $resources := deepCopy (.Values.resources | default dict) }}
+          {{- with (.Values.kvm).resource }}
+          {{- $resources = merge $resources (dict "limits" (dict . "1")) }}
+          {{- end }}
+          {{- with $resources }}
           resources: {{ toJson . }}
           {{- end }}
           securityContext:

@@ -45,8 +45,9 @@ class KubernetesTest {
         cluster.done("helm", "lint", "--strict", CHART);
         cluster.done("helm", "install", "-n", "vms", "queztl", CHART);
         awaitPods("vms", 3);
-        assertThat(get("vms", "service,poddisruptionbudget,hpa,pvc", "name").lines())
+        assertThat(get("vms", "networkpolicy,service,poddisruptionbudget,hpa,pvc", "name").lines())
                 .containsExactly(
+                        "networkpolicy.networking.k8s.io/queztl",
                         "service/queztl",
                         "poddisruptionbudget.policy/queztl",
                         "persistentvolumeclaim/data-queztl-0",
@@ -74,12 +75,16 @@ class KubernetesTest {
                 "a-release-whose-name-is-as-long-as-helm-lets-it-be-xx",
                 CHART,
                 "--set=autoscaling.enabled=true,existingSecret=own,user=null,storage.className=fast",
+                "--set=kvm.resource=example.org/kvm,kvm.group=36,networkPolicy.restrictEgress=true,networkPolicy.egress[0].ports[0].port=3300",
                 "--set=daemonArgs={--log,json},env[0].name=A,env[0].value=b,nodeSelector.disk=ssd");
         awaitPods("other", 1);
         assertThat(get("other", "hpa", "jsonpath={.items[0].spec.maxReplicas}")).isEqualTo("9");
         assertThat(get("other", "pods", "json"))
                 .contains("\"--log\"", "\"secretName\": \"own\"")
+                .contains("\"example.org/kvm\": \"1\"", "\"memory\": \"4Gi\"", "supplementalGroups")
                 .doesNotContain("runAsUser");
+        assertThat(get("other", "networkpolicy", "jsonpath={.items[0].spec}"))
+                .contains("Egress", "10.0.0.0/8", "3300");
         for (String wrong : List.of("replicas=0", "replica=3", "user=0")) {
             assertThat(cluster.run("helm", "template", CHART, "--set=" + wrong).err())
                     .contains("schema");
