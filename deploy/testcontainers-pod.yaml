@@ -23,6 +23,8 @@ spec:
       restartPolicy: Always
       env:
         - {name: XDG_RUNTIME_DIR, value: /run/engine}
+        # A container without a limit is admitted with this much, and must not grow beyond it.
+        - {name: QUEZTL_CONTAINER_SIZE, value: memory=1G}
       startupProbe:
         exec:
           command: [test, -S, /run/engine/queztl/queztld]

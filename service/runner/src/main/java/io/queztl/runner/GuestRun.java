@@ -9,6 +9,7 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.MemoryPromise;
 import io.queztl.base.process.OpenJars;
 import io.queztl.base.process.Privileges;
 import io.queztl.base.process.ShutdownHook;
@@ -71,6 +72,7 @@ final class GuestRun {
     private final BuiltVm built;
     private final VirtualMachine vm;
     private final ControlSocket socket;
+    private final MemoryPromise promise;
     private final RunListener listener;
     private final @Nullable PrebootedGuest prebooted;
 
@@ -102,12 +104,14 @@ final class GuestRun {
             StartContext context,
             BuiltVm built,
             ControlSocket socket,
+            MemoryPromise promise,
             RunListener listener,
             @Nullable IncomingMigration incoming) {
         this.incoming = incoming;
         this.context = context;
         this.built = built;
         this.socket = socket;
+        this.promise = promise;
         this.listener = listener;
         spec = context.spec();
         stdio = context.stdio();
@@ -148,7 +152,11 @@ final class GuestRun {
             incoming.run(vm, socket);
         }
         Thread memory =
-                IdleMemory.watch(built.accelerator()::dropCold, translations::release, vm::trim);
+                IdleMemory.watch(
+                        built.accelerator()::dropCold,
+                        translations::release,
+                        vm::trim,
+                        built.accelerator().isKvm() ? vm::useHugePages : () -> {});
         Outcome outcome;
         OptionalInt pipedStatus;
         try (ShutdownHook _ = ShutdownHook.add("queztl-shutdown", this::shutDown);
@@ -222,7 +230,7 @@ final class GuestRun {
         boolean trial = KvmTrial.applies(built, spec);
         if (trial) {
             startVcpus(dropPrivileges);
-            KvmTrial.await(built);
+            KvmTrial.await(built, spec);
         }
         ContainerCopy copy = ContainerCopy.prepare(context, built);
         attach(probes);
@@ -336,7 +344,7 @@ final class GuestRun {
                         init,
                         handedOff);
         this.running = running;
-        ResourceControl resources = new ResourceControl(running, built.config(), spec);
+        ResourceControl resources = new ResourceControl(running, built.config(), spec, promise);
         if (incoming == null) {
             init.startClockSync();
         } else {

@@ -7,6 +7,7 @@ import io.queztl.api.spec.HealthCheckSpec;
 import io.queztl.api.spec.ImageReference;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.Home;
+import io.queztl.base.files.MemoryPromise;
 import io.queztl.base.process.HostIo;
 import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.guests.oci.ImageStore;
@@ -54,6 +55,7 @@ public final class VmRunner {
     private @Nullable HealthCheckSpec health;
     private @Nullable BuiltVm standby;
     private @Nullable IncomingMigration incoming;
+    private @Nullable MemoryPromise standbyMemory;
     private boolean rehearsal;
 
     /**
@@ -86,7 +88,8 @@ public final class VmRunner {
     }
 
     /** Uses a pool's paused VM, whose pool key must be that of the spec. */
-    public VmRunner standby(BuiltVm paused) {
+    public VmRunner standby(BuiltVm paused, MemoryPromise memory) {
+        standbyMemory = memory;
         standby = paused;
         return this;
     }
@@ -143,7 +146,9 @@ public final class VmRunner {
         boolean resumed = incoming == null && spec.guest() instanceof Guest.Saved;
         // The socket is closed after the VM: a client that waits for it finds the disks closed.
         try (VolumeLocks _ = VolumeLocks.acquire(spec, home, resumed);
-                ControlSocket socket = new ControlSocket(home, spec.name(), io.err(), !rehearsal)) {
+                ControlSocket socket = new ControlSocket(home, spec.name(), io.err(), !rehearsal);
+                MemoryPromise memory = openPromise()) {
+            memory.claim(spec.memoryBytes() / spec.members());
             DiskReports disks = new DiskReports(spec.devices(DiskConfig.class));
             AcceleratorPolicy.History history =
                     incoming == null ? AcceleratorPolicy.History.NONE : incoming.history();
@@ -157,7 +162,7 @@ public final class VmRunner {
                     if (failure != null) {
                         failure.remember(home, spec, built);
                     }
-                    return run(context, built, socket, lease, disks, exitStatus);
+                    return run(context, built, socket, memory, lease, disks, exitStatus);
                 } catch (KvmTrial.Failure e) {
                     failure = e;
                     history = e.report(io.err());
@@ -170,6 +175,7 @@ public final class VmRunner {
             StartContext context,
             BuiltVm built,
             ControlSocket socket,
+            MemoryPromise memory,
             @Nullable LeaseCheck lease,
             DiskReports disks,
             ToIntFunction<Ending> exitStatus)
@@ -186,7 +192,7 @@ public final class VmRunner {
             if (incoming == null) {
                 PortReports.printChosen(built.config(), vm, io.err());
             }
-            GuestRun guest = new GuestRun(context, built, socket, listener, incoming);
+            GuestRun guest = new GuestRun(context, built, socket, memory, listener, incoming);
             Ending ending = guest.awaitEnd(resolveHealthCheck(), !rehearsal);
             int status = exitStatus.applyAsInt(ending);
             guest.finish(ending, status);
@@ -195,6 +201,12 @@ public final class VmRunner {
             }
             return status;
         }
+    }
+
+    private MemoryPromise openPromise() {
+        return standbyMemory != null
+                ? standbyMemory
+                : rehearsal ? MemoryPromise.UNLIMITED : MemoryPromise.open(home);
     }
 
     /** Tries the sources, fastest first. The files that the VM booted from are deleted then. */

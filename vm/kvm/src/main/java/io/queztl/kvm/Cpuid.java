@@ -5,6 +5,7 @@ import static java.lang.foreign.ValueLayout.JAVA_INT;
 import io.queztl.linux.DeviceFile;
 import io.queztl.machine.cpu.CpuIdentity;
 import io.queztl.machine.cpu.CpuModel;
+import io.queztl.machine.cpu.CpuModelName;
 import io.queztl.machine.cpu.CpuNeeds;
 import io.queztl.machine.cpu.CpuState;
 import io.queztl.machine.cpu.CpuTrait;
@@ -23,7 +24,14 @@ final class Cpuid {
     private static final int HEADER = 8, ENTRY = 40, MAX_ENTRIES = 256;
     private static final int SUBLEAVES = 1;
 
+    /** The XSAVE components of AVX-512: mask registers, upper halves, and further registers. */
+    static final int WIDE_VECTORS = 0xe0;
+
+    /** Linux with four levels of page tables can use no more. */
+    private static final int MOST_PHYSICAL_BITS = 46;
+
     private final List<CpuidLeaf> supported;
+    private final long microcode;
     private final boolean deadlineTimer;
     private final CpuIdentity identity;
 
@@ -49,6 +57,55 @@ final class Cpuid {
             supported = List.copyOf(leaves);
         }
         identity = identity(kvm);
+        microcode = ModelSpecific.read(kvm, ModelSpecific.MICROCODE);
+    }
+
+    /** The revision of the host's microcode, as its register holds it. */
+    long microcode() {
+        return microcode;
+    }
+
+    /** Returns the model of {@code --cpu host}. */
+    CpuModel hostModel() {
+        Set<Feature> all = features();
+        // These have state or CPUID leaves that Queztl does not handle.
+        all.removeAll(Set.of(Feature.SVM, Feature.XSAVES, Feature.MONITOR));
+        CpuIdentity host = CpuIdentity.of(supported, 0);
+        return new CpuModel(
+                CpuModelName.HOST,
+                all,
+                host.withTraits(identity.traits())
+                        .withPhysicalBits(
+                                Math.clamp(
+                                        host.physicalBits(),
+                                        identity.physicalBits(),
+                                        MOST_PHYSICAL_BITS)));
+    }
+
+    /**
+     * Adds the XSAVE components of AVX-512 if the leaves offer it. Their offsets are the host's.
+     */
+    List<CpuidLeaf> withWideVectors(List<CpuidLeaf> leaves) {
+        if (!Feature.of(leaves).containsAll(Set.of(Feature.XSAVE, Feature.AVX, Feature.AVX512F))) {
+            return leaves;
+        }
+        List<CpuidLeaf> components = wideVectors(supported);
+        int end = components.stream().mapToInt(l -> l.ebx() + l.eax()).max().orElse(0);
+        List<CpuidLeaf> all = new ArrayList<>(leaves);
+        all.replaceAll(l ->
+                l.leaf() == 0xd && l.subleaf() == 0
+                        ? new CpuidLeaf(
+                                0xd, 0, l.eax() | WIDE_VECTORS, l.ebx(), Math.max(l.ecx(), end), 0)
+                        : l);
+        all.addAll(components);
+        return List.copyOf(all);
+    }
+
+    /** Returns the leaves with the size (EAX) and offset (EBX) of each of these components. */
+    static List<CpuidLeaf> wideVectors(List<CpuidLeaf> leaves) {
+        return leaves.stream()
+                .filter(l -> l.leaf() == 0xd && l.subleaf() >= 5 && l.subleaf() <= 7)
+                .toList();
     }
 
     /**
@@ -101,6 +158,12 @@ final class Cpuid {
             throw new IllegalArgumentException(lack);
         }
         CpuIdentity guest = CpuIdentity.of(state);
+        if (!supported.containsAll(wideVectors(state.cpuid()))
+                || guest.physicalBits()
+                        > Math.max(CpuModel.PHYSICAL_BITS, hostModel().identity().physicalBits())) {
+            throw new IllegalArgumentException(
+                    "the guest has booted with '--cpu host' on a CPU with other vector state or wider addresses; use a host with that CPU");
+        }
         if (guest.kicks() && cpus > 1 && guest.isAmd() != identity.isAmd()) {
             throw new IllegalArgumentException(
                     "the guest has seen a CPU from %s, whose hypercalls fault on this host's from %s; use the software CPU"

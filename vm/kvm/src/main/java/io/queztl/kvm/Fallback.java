@@ -6,6 +6,8 @@ import io.queztl.machine.cpu.SpareCpu;
 import io.queztl.machine.cpu.Vcpu;
 import io.queztl.machine.cpu.VcpuExit;
 import io.queztl.machine.cpu.VmParameters;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
@@ -48,13 +50,13 @@ final class Fallback {
         }
         int index = vcpu.index();
         Vcpu spare = spares[index];
-        if (spare == null) {
-            spare = maker.make(vm, index);
-            spares[index] = spare;
-        }
         CpuState before = vcpu.state();
         try {
-            spare.restore(withoutFault(before));
+            if (spare == null) {
+                spare = maker.make(vm, index);
+                spares[index] = spare;
+            }
+            spare.restore(withoutClock(withoutFault(before)));
         } catch (IllegalArgumentException e) {
             return new VcpuExit.Failure(
                     "%s, and the software CPU cannot emulate it either: %s"
@@ -77,6 +79,24 @@ final class Fallback {
     /** Marks the pages as dirty that were written so. */
     synchronized void gatherWrites() {
         vm.memory().secondStage().gather();
+    }
+
+    /** The other CPU would write its own time into the page of KVM's clock. */
+    private static CpuState withoutClock(CpuState s) {
+        SortedMap<Integer, Long> msrs = new TreeMap<>(s.msrs());
+        msrs.remove(ModelSpecific.SYSTEM_TIME);
+        return new CpuState(
+                s.cpuid(),
+                s.general(),
+                s.rip(),
+                s.rflags(),
+                s.segments(),
+                s.control(),
+                s.debug(),
+                s.tsc(),
+                msrs,
+                s.xsave(),
+                s.events());
     }
 
     /** Before Linux 5.14 KVM has the fault on its way with which a program would be punished. */

@@ -13,8 +13,9 @@ import java.util.List;
 
 /**
  * Stops a guest's time while its VM is paused. KVM's clocks keep running, so they are set back when
- * the VM resumes: the paravirtual clock to the VM's clock, and the time stamp counters to the
- * values they would have had.
+ * the VM resumes, to the values that were read at the pause. They follow the raw TSC, and so drift
+ * from the VM's clock, which NTP slews. A pause therefore advances the VM's clock to the
+ * paravirtual one, and a restored guest can continue from the former.
  *
  * <p>A vCPU's counter is the host's, possibly scaled to another frequency, plus an offset. While
  * the VM runs, the host's and the VM's clocks advance together, so one {@link Moment} of both
@@ -26,6 +27,7 @@ import java.util.List;
  */
 final class GuestTime {
     private static final long SECOND = 1_000_000_000;
+    private static final long DISTANT_TICKS = 1L << 50;
 
     /** KVM treats frequencies that are this close as equal, and guests correct the rest. */
     private static final long TOLERANCE_PPM = 250;
@@ -49,14 +51,22 @@ final class GuestTime {
     private volatile Moment moment;
     private volatile boolean ended;
 
+    /** How far the paravirtual clock was behind the VM's at the last pause, in nanoseconds. */
+    private volatile long lag;
+
     GuestTime(DeviceFile vm, List<DeviceFile> vcpus, Clock clock) {
+        this(vm, vcpus, clock, hasOffsets(vcpus.getFirst()));
+    }
+
+    GuestTime(DeviceFile vm, List<DeviceFile> vcpus, Clock clock, boolean offsets) {
         this.vm = vm;
         this.vcpus = vcpus;
         this.clock = clock;
         DeviceFile first = vcpus.getFirst();
         hertz = Request.GET_TSC_KHZ.on(first, 0) * 1000L;
-        offsets = hasOffsets(first);
+        this.offsets = offsets;
         moment = now();
+        clock.onPause(this::paused);
         clock.onResume(this::goOn);
     }
 
@@ -122,6 +132,24 @@ final class GuestTime {
         }
     }
 
+    /** Reads both of KVM's clocks, and returns the time at which the VM's is to pause. */
+    private long paused(long nanos) {
+        try (Arena local = Arena.ofConfined()) {
+            MemorySegment data = local.allocate(Request.GET_CLOCK.bytes, 8);
+            Request.GET_CLOCK.on(vm, data);
+            long seen = data.get(JAVA_LONG, 0);
+            long later = Math.max(nanos, seen);
+            lag = later - seen;
+            moment = new Moment(later, now().ticks);
+            return later;
+        } catch (LinuxException e) {
+            if (!ended) {
+                throw e;
+            }
+            return nanos;
+        }
+    }
+
     /** Called when the VM resumes, before any vCPU runs. */
     private void goOn() {
         try {
@@ -131,7 +159,7 @@ final class GuestTime {
             moment = now();
             try (Arena local = Arena.ofConfined()) {
                 MemorySegment data = local.allocate(Request.SET_CLOCK.bytes, 8);
-                data.set(JAVA_LONG, 0, clock.nanos());
+                data.set(JAVA_LONG, 0, clock.nanos() - lag);
                 Request.SET_CLOCK.on(vm, data);
             }
             // A guest with this clock learns that it was paused; others have no such page.
@@ -186,7 +214,7 @@ final class GuestTime {
     TimeStampCounter counter(DeviceFile vcpu) {
         long nanos = clock.nanos();
         long value =
-                offsets
+                offsets || clock.paused()
                         ? ticksAt(nanos) + offset(vcpu)
                         : ModelSpecific.read(vcpu, ModelSpecific.TSC);
         return new TimeStampCounter(value, nanos, hertz);
@@ -199,11 +227,19 @@ final class GuestTime {
      */
     void counter(DeviceFile vcpu, TimeStampCounter tsc) {
         frequency(tsc.hertz());
+        lag = 0;
         if (offsets) {
             offset(vcpu, tsc.value() - ticksAt(tsc.clock()));
         } else {
-            long value = tsc.value() + ticks(clock.nanos() - tsc.clock());
-            boolean _ = ModelSpecific.write(vcpu, ModelSpecific.TSC, value);
+            long nanos = clock.nanos();
+            long value = tsc.value() + ticks(nanos - tsc.clock());
+            // KVM takes 0, or a value within a second of the last one, for a request to match that
+            // counter. This suits the further vCPUs, but the first must begin anew.
+            if (vcpu.equals(vcpus.getFirst())) {
+                ModelSpecific.write(vcpu, ModelSpecific.TSC, value + DISTANT_TICKS);
+                moment = new Moment(nanos, value);
+            }
+            ModelSpecific.write(vcpu, ModelSpecific.TSC, value == 0 ? 1 : value);
         }
     }
 

@@ -5,6 +5,7 @@ import io.queztl.linux.LinuxException;
 import io.queztl.machine.cpu.Accelerator;
 import io.queztl.machine.cpu.CpuIdentity;
 import io.queztl.machine.cpu.CpuModel;
+import io.queztl.machine.cpu.CpuModelName;
 import io.queztl.machine.cpu.Feature;
 import io.queztl.machine.cpu.SpareCpu;
 import io.queztl.machine.cpu.VmCpus;
@@ -80,6 +81,12 @@ final class KvmAccelerator implements Accelerator {
     @Override
     public List<CpuModel> cpuModels() {
         return models;
+    }
+
+    @Override
+    public CpuModel cpuModel(String name) {
+        return CpuModelName.resolve(
+                name, CpuModelName.isHost(name) ? List.of(cpuid.hostModel()) : models, false);
     }
 
     @Override

@@ -8,6 +8,7 @@ import io.queztl.machine.irq.ExternalInterrupts;
 import io.queztl.machine.irq.LocalApicState;
 import io.queztl.machine.irq.LocalApics;
 import io.queztl.machine.irq.LocalApicsState;
+import io.queztl.machine.irq.MsiSink;
 import io.queztl.machine.time.Clock;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
@@ -67,6 +68,18 @@ final class KvmApics implements LocalApics {
             routes.taken(message);
         }
         return taken;
+    }
+
+    @Override
+    public boolean connect(EventCounter counter, MsiSink.Message message) {
+        return message.address() >>> 20 == MESSAGES >>> 20
+                && (message.data() & LEVEL) == 0
+                && routes.assign(counter, new Routes.Message(message.address(), message.data()));
+    }
+
+    @Override
+    public void disconnect(EventCounter counter) {
+        routes.release(counter);
     }
 
     private boolean signal(Routes.Message message) {

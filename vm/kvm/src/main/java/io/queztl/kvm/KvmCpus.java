@@ -113,13 +113,15 @@ final class KvmCpus implements VmCpus {
 
     private KvmVcpu vcpu(int index, DeviceFile file, RunPage page) {
         KvmVcpu vcpu = new KvmVcpu(index, file, page, this);
-        vcpu.cpuid(parameters.cpuModel().cpuid(index, parameters.cpus(), time.hertz()));
+        vcpu.cpuid(
+                cpuid.withWideVectors(
+                        parameters.cpuModel().cpuid(index, parameters.cpus(), time.hertz())));
         try (Arena local = Arena.ofConfined()) {
             MemorySegment banks = local.allocate(JAVA_LONG);
             banks.set(JAVA_LONG, 0, MACHINE_CHECKS);
             Request.X86_SETUP_MCE.on(file, banks);
         }
-        ModelSpecific.powerOn(file, parameters.cpuModel().identity());
+        ModelSpecific.powerOn(file, parameters.cpuModel().identity(), cpuid.microcode());
         time.counter(file, new TimeStampCounter(0, 0, time.hertz()));
         return vcpu;
     }
@@ -221,7 +223,9 @@ final class KvmCpus implements VmCpus {
         vcpus.forEach(vcpu -> vcpu.exits().addTo(exits));
         Map<String, Map<String, Number>> all = new LinkedHashMap<>();
         all.put("exits", exits);
-        all.put("interrupts", Map.of("descriptors", routes.descriptors()));
+        all.put(
+                "interrupts",
+                Map.of("descriptors", routes.descriptors(), "assigned", routes.connections()));
         all.put("softwareCpu", Map.of("instructions", fallback.instructions()));
         return all;
     }

@@ -11,20 +11,16 @@ import io.queztl.machine.cpu.CpuState;
 import io.queztl.machine.cpu.CpuidLeaf;
 import io.queztl.machine.cpu.DebugState;
 import io.queztl.machine.cpu.EventInFlight;
-import io.queztl.machine.cpu.Feature;
 import io.queztl.machine.cpu.Vcpu;
 import io.queztl.machine.cpu.VcpuExit;
 import io.queztl.machine.cpu.Watchpoint;
-import io.queztl.machine.cpu.XsaveLayout;
 import io.queztl.machine.irq.ExternalInterrupts;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
-import java.util.EnumSet;
 import java.util.HexFormat;
 import java.util.List;
-import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -297,11 +293,6 @@ final class KvmVcpu implements Vcpu {
 
     // ---- state
 
-    private static long components(Set<Feature> features) {
-        return XsaveLayout.components(
-                features.contains(Feature.XSAVE) ? features : EnumSet.noneOf(Feature.class));
-    }
-
     /** Tells the guest what CPU it has; only before it has run. */
     void cpuid(List<CpuidLeaf> leaves) {
         Cpuid.set(file, leaves);
@@ -325,7 +316,7 @@ final class KvmVcpu implements Vcpu {
                     registers.debug(),
                     vm.time().counter(file),
                     msrs,
-                    Vectors.read(file, components(Feature.of(cpuid))),
+                    Vectors.read(file, cpuid),
                     events);
         }
     }
@@ -343,7 +334,7 @@ final class KvmVcpu implements Vcpu {
                     state.msrs().getOrDefault(ModelSpecific.APIC_BASE, registers.apicBase());
             registers.special(state.segments(), state.control(), apicBase);
             registers.general(state.general(), state.rip(), state.rflags());
-            Vectors.write(file, components(Feature.of(cpuid)), state.xsave());
+            Vectors.write(file, cpuid, state.xsave());
             vm.time().counter(file, state.tsc());
             ModelSpecific.write(file, state.msrs());
             restoreEvents(registers, state);
@@ -363,7 +354,7 @@ final class KvmVcpu implements Vcpu {
             Registers registers = new Registers(file, local);
             registers.special(after.segments(), after.control(), registers.apicBase());
             registers.general(after.general(), after.rip(), after.rflags());
-            Vectors.write(file, components(Feature.of(cpuid)), after.xsave());
+            Vectors.write(file, cpuid, after.xsave());
             SortedMap<Integer, Long> changed = new TreeMap<>(after.msrs());
             changed.entrySet().removeAll(before.msrs().entrySet());
             changed.keySet().retainAll(before.msrs().keySet());

@@ -21,6 +21,7 @@ import java.util.stream.Stream;
  */
 final class ModelSpecific {
     static final int TSC = 0x10, APIC_BASE = 0x1b, TSC_DEADLINE = 0x6e0;
+    static final int MICROCODE = 0x8b, SYSTEM_TIME = 0x4b56_4d01;
     private static final int PLATFORM_INFO = 0xce, MISC_ENABLE = 0x1a0, MTRR_DEFAULT_TYPE = 0x2ff;
 
     /** Without this bit of MISC_ENABLE, Linux avoids REP MOVS on Intel's CPUs. */
@@ -64,15 +65,22 @@ final class ModelSpecific {
                                     0xc000_0102, // KERNEL_GS_BASE
                                     0xc000_0103, // TSC_AUX
                                     0x4b56_4d00, // the paravirtual clock
-                                    0x4b56_4d01))
+                                    SYSTEM_TIME,
+                                    0x4b56_4d03, // steal time, paravirtual EOI
+                                    0x4b56_4d04))
                     .toList();
 
     private static final int HEADER = 8, ENTRY = 16;
 
     private ModelSpecific() {}
 
-    /** Leaves a vCPU as firmware would. */
-    static void powerOn(DeviceFile vcpu, CpuIdentity identity) {
+    /**
+     * Leaves a vCPU as firmware would.
+     *
+     * @param microcode the host's revision, by which kernels judge errata
+     */
+    static void powerOn(DeviceFile vcpu, CpuIdentity identity, long microcode) {
+        write(vcpu, MICROCODE, microcode);
         write(vcpu, MTRR_DEFAULT_TYPE, WRITE_BACK);
         write(vcpu, MISC_ENABLE, read(vcpu, MISC_ENABLE) | FAST_STRINGS);
         // Hides CPUID faulting, which the software CPU lacks.

@@ -23,6 +23,7 @@ enum Request {
     IRQFD(0x76, Direction.TO_KERNEL, 32),
     IOEVENTFD(0x79, Direction.TO_KERNEL, 64),
     SET_CLOCK(0x7b, Direction.TO_KERNEL, 48),
+    GET_CLOCK(0x7c, Direction.FROM_KERNEL, 48),
     ENABLE_CAP(0xa3, Direction.TO_KERNEL, 104),
     SIGNAL_MSI(0xa5, Direction.TO_KERNEL, 32),
     RESET_DIRTY_RINGS(0xc7),

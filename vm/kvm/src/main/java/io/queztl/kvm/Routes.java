@@ -8,6 +8,7 @@ import io.queztl.linux.LinuxException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -23,6 +24,7 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  *   0 …       level-triggered messages: only of these KVM tells the ends
  *   PINS …    edges that come often, each with a descriptor that sends it (irqfd)
+ *   ASSIGNED … edges that devices of the host send, by their own descriptors
  * </pre>
  */
 final class Routes implements AutoCloseable {
@@ -38,6 +40,7 @@ final class Routes implements AutoCloseable {
     /** None is ever given back, since a thread may be about to use it; further edges have none. */
     private static final int MOST_EDGES = 128;
 
+    private static final int ASSIGNED = PINS + MOST_EDGES, DEASSIGN = 1;
     private static final int HEADER = 8, ROUTE_BYTES = 48, MSI = 2;
     private static final int LOGICAL = 4, DESTINATION = 0xff << 12, DELIVERY_MODE = 0x700;
 
@@ -61,7 +64,12 @@ final class Routes implements AutoCloseable {
     private final SequencedSet<Message> level = new LinkedHashSet<>();
     private final List<Message> edges = new ArrayList<>();
     private final Map<Message, Integer> counts = new HashMap<>();
+    private final Map<EventCounter, Assigned> assigned = new HashMap<>();
+    private final BitSet assignedRoutes = new BitSet();
+    private int connections;
     private boolean learns = true;
+
+    private record Assigned(int route, Message edge) {}
 
     Routes(DeviceFile vm) {
         this.vm = vm;
@@ -113,22 +121,53 @@ final class Routes implements AutoCloseable {
         } catch (LinuxException e) {
             return false; // this process has all descriptors that it may have
         }
-        try (Arena local = Arena.ofConfined()) {
-            MemorySegment request = local.allocate(Request.IRQFD.bytes, 8);
-            counter.withDescriptor(descriptor -> request.set(JAVA_INT, 0, descriptor));
-            request.set(JAVA_INT, 4, route);
-            if (Request.IRQFD.attempt(vm, request) < 0) {
-                counter.close();
-                return false;
-            }
+        if (!irqfd(counter, route, 0)) {
+            counter.close();
+            return false;
         }
         descriptors.put(edge, counter);
         return true;
     }
 
+    private boolean irqfd(EventCounter counter, int route, int flags) {
+        try (Arena local = Arena.ofConfined()) {
+            MemorySegment request = local.allocate(Request.IRQFD.bytes, 8);
+            counter.withDescriptor(descriptor -> request.set(JAVA_INT, 0, descriptor));
+            request.set(JAVA_INT, 4, route);
+            request.set(JAVA_INT, 8, flags);
+            return Request.IRQFD.attempt(vm, request) >= 0;
+        }
+    }
+
+    /** Makes a device's counter send an edge; false if KVM has no route left. */
+    synchronized boolean assign(EventCounter counter, Message edge) {
+        int route = assignedRoutes.nextClearBit(ASSIGNED);
+        assigned.put(counter, new Assigned(route, edge));
+        if (!tell() || !irqfd(counter, route, 0)) {
+            assigned.remove(counter);
+            return false;
+        }
+        assignedRoutes.set(route);
+        connections++;
+        return true;
+    }
+
+    /** Undoes {@link #assign}. */
+    synchronized void release(EventCounter counter) {
+        if (assigned.remove(counter) instanceof Assigned old) {
+            boolean _ = irqfd(counter, old.route, DEASSIGN);
+            assignedRoutes.clear(old.route);
+        }
+    }
+
+    /** How often {@link #assign} has succeeded. */
+    synchronized int connections() {
+        return connections;
+    }
+
     private boolean tell() {
         try (Arena local = Arena.ofConfined()) {
-            int count = level.size() + edges.size();
+            int count = level.size() + edges.size() + assigned.size();
             MemorySegment table = local.allocate(HEADER + (long) ROUTE_BYTES * count, 8);
             table.set(JAVA_INT, 0, count);
             int n = 0;
@@ -137,7 +176,10 @@ final class Routes implements AutoCloseable {
                 n++;
             }
             for (int k = 0; k < edges.size(); k++) {
-                write(table, n + k, PINS + k, edges.get(k));
+                write(table, n++, PINS + k, edges.get(k));
+            }
+            for (Assigned each : assigned.values()) {
+                write(table, n++, each.route, each.edge);
             }
             return Request.SET_GSI_ROUTING.attempt(vm, table) >= 0;
         }

@@ -1,6 +1,8 @@
 package io.queztl.kvm;
 
 import io.queztl.linux.DeviceFile;
+import io.queztl.machine.cpu.CpuidLeaf;
+import io.queztl.machine.cpu.Feature;
 import io.queztl.machine.cpu.XsaveLayout;
 import io.queztl.machine.state.Bytes;
 import java.lang.foreign.Arena;
@@ -8,6 +10,8 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.List;
+import java.util.Set;
 
 /**
  * The x87, SSE and AVX state. KVM leaves out of its XSAVE area what the guest has not touched;
@@ -22,8 +26,16 @@ final class Vectors {
 
     private Vectors() {}
 
-    /** The state of a vCPU that has the components. */
-    static Bytes read(DeviceFile vcpu, long components) {
+    private static long components(List<CpuidLeaf> cpuid) {
+        Set<Feature> features = Feature.of(cpuid);
+        return XsaveLayout.components(features.contains(Feature.XSAVE) ? features : Set.of())
+                | (Cpuid.wideVectors(cpuid).isEmpty() ? 0 : Cpuid.WIDE_VECTORS);
+    }
+
+    /** The state of a vCPU that has this CPUID. */
+    static Bytes read(DeviceFile vcpu, List<CpuidLeaf> cpuid) {
+        long components = components(cpuid);
+        List<CpuidLeaf> wide = Cpuid.wideVectors(cpuid);
         byte[] area = new byte[Request.GET_XSAVE.bytes];
         try (Arena local = Arena.ofConfined()) {
             MemorySegment native_ = local.allocate(area.length, 64);
@@ -32,7 +44,8 @@ final class Vectors {
         }
         ByteBuffer from = ByteBuffer.wrap(area).order(ByteOrder.LITTLE_ENDIAN);
         ByteBuffer to =
-                ByteBuffer.allocate(XsaveLayout.standardSize(components))
+                ByteBuffer.allocate(
+                                wide.isEmpty() ? XsaveLayout.standardSize(components) : area.length)
                         .order(ByteOrder.LITTLE_ENDIAN);
         long there = from.getLong(XsaveLayout.HEADER) & components;
         if (has(there, XsaveLayout.X87)) {
@@ -53,6 +66,11 @@ final class Vectors {
                 to.put(at, from, at, XsaveLayout.size(n));
             }
         }
+        for (CpuidLeaf part : wide) {
+            if (has(there, part.subleaf())) {
+                to.put(part.ebx(), from, part.ebx(), part.eax());
+            }
+        }
         to.putLong(XsaveLayout.HEADER, components);
         return Bytes.of(to.array());
     }
@@ -61,8 +79,9 @@ final class Vectors {
         return (components >>> number & 1) != 0;
     }
 
-    /** Replaces the state of a vCPU that has the components. */
-    static void write(DeviceFile vcpu, long components, Bytes image) {
+    /** Replaces the state of a vCPU that has this CPUID. */
+    static void write(DeviceFile vcpu, List<CpuidLeaf> cpuid, Bytes image) {
+        long components = components(cpuid);
         ByteBuffer from = image.buffer();
         try (Arena local = Arena.ofConfined()) {
             MemorySegment area = local.allocate(Request.SET_XSAVE.bytes, 64);

@@ -27,32 +27,51 @@ import org.opentest4j.TestAbortedException;
  */
 @LongTest
 class KvmBedTest {
+    private static KvmBed bed(Path job) throws Exception {
+        Prerequisites.require(KvmBed.isPossible(), "there is no QEMU to emulate a host with KVM");
+        return new KvmBed(job)
+                .with(
+                        KvmBedTest.class,
+                        KvmAccelerator.class,
+                        DeviceFile.class,
+                        SoftwareAccelerator.class,
+                        Accelerator.class,
+                        AcceleratorContract.class,
+                        API.class,
+                        Assertions.class,
+                        Test.class,
+                        JupiterTestEngine.class,
+                        ParameterizedTest.class,
+                        JUnitException.class,
+                        TestEngine.class,
+                        Launcher.class,
+                        TestAbortedException.class);
+    }
+
+    /** The emulated host's clock runs a tenth slow, which is the most that NTP can make it. */
+    @Test
+    void clocks_neverStepBack_whileTheHostsIsSlewed(@TempDir Path job) throws Exception {
+        KvmBed bed = bed(job).env("KVM_BED_QEMU", "-smp 1");
+        KvmBed.Result result =
+                bed.script(
+                        "adjtimex -q -t 9000 && %s -Dqueztl.kvm.emulated=%b %s %s\n"
+                                .formatted(
+                                        bed.java(500),
+                                        KvmBed.isQemu(),
+                                        TestRun.class.getName(),
+                                        GuestTimeTest.class.getName()));
+        assertThat(result.status()).as(result.printed()).isZero();
+    }
+
     @Test
     void contract_isKeptUnderRealKvm(@TempDir Path job) throws Exception {
-        Prerequisites.require(KvmBed.isPossible(), "there is no QEMU to emulate a host with KVM");
         KvmBed.Result result =
-                new KvmBed(job)
-                        .with(
-                                KvmBedTest.class,
-                                KvmAccelerator.class,
-                                DeviceFile.class,
-                                SoftwareAccelerator.class,
-                                Accelerator.class,
-                                AcceleratorContract.class,
-                                API.class,
-                                Assertions.class,
-                                Test.class,
-                                JupiterTestEngine.class,
-                                ParameterizedTest.class,
-                                JUnitException.class,
-                                TestEngine.class,
-                                Launcher.class,
-                                TestAbortedException.class)
-                        .run(
+                bed(job).run(
                                 KvmBed.isQemu() ? "-Dqueztl.kvm.emulated=true" : "",
                                 TestRun.class,
                                 KvmAcceleratorTest.class.getName(),
-                                DirtyRingsTest.class.getName());
+                                DirtyRingsTest.class.getName(),
+                                HostModelTest.class.getName());
         assertThat(result.status()).as(result.printed()).isZero();
         result.printed()
                 .lines()

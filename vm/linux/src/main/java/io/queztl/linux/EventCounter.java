@@ -11,7 +11,7 @@ import java.util.function.IntConsumer;
  * any may add.
  */
 public final class EventCounter implements AutoCloseable {
-    private static final int O_CLOEXEC = 0x80000;
+    private static final int O_CLOEXEC = 0x80000, O_NONBLOCK = 0x800;
 
     private static final LibcFunction EVENTFD = LibcFunction.ofInt("eventfd");
     private static final LibcFunction READ = LibcFunction.ofLong("read");
@@ -28,7 +28,17 @@ public final class EventCounter implements AutoCloseable {
      * @throws LinuxException when the kernel refuses
      */
     public EventCounter() {
-        descriptor = (int) EVENTFD.call(0, O_CLOEXEC);
+        this(true);
+    }
+
+    /** One that does not block is read with {@link #clear}. */
+    EventCounter(boolean blocks) {
+        descriptor = (int) EVENTFD.call(0, O_CLOEXEC | (blocks ? 0 : O_NONBLOCK));
+    }
+
+    /** Sets it to 0; returns false if it was 0. */
+    boolean clear() {
+        return READ.result(descriptor, taken.address(), Long.BYTES) > 0;
     }
 
     /** Adds to it, unless it is closed. */

@@ -10,7 +10,7 @@ import java.util.concurrent.ConcurrentHashMap;
 /** A thread that runs an action whenever one of many counters is added to ({@code epoll(7)}). */
 public final class EventDispatcher implements AutoCloseable {
     private static final int O_CLOEXEC = 0x80000;
-    private static final int EPOLL_CTL_ADD = 1, EPOLLIN = 1;
+    private static final int EPOLL_CTL_ADD = 1, EPOLL_CTL_MOD = 3, EPOLLIN = 1;
     private static final int BATCH = 32;
 
     /** Where {@code struct epoll_event} has its data: it is packed on x86-64 only. */
@@ -56,18 +56,31 @@ public final class EventDispatcher implements AutoCloseable {
      * @throws LinuxException when the kernel refuses
      */
     public EventCounter add(Runnable action) {
-        EventCounter counter = new EventCounter();
+        EventCounter counter = new EventCounter(false);
         counter.withDescriptor(number -> watch(number, new Source(counter, action)));
         return counter;
     }
 
-    private void watch(int number, Source source) {
-        sources.put(number, source);
+    /**
+     * Stops watching one of its counters, so that the kernel can consume it, or watches it again.
+     */
+    public void mute(EventCounter counter, boolean muted) {
+        counter.withDescriptor(number -> control(EPOLL_CTL_MOD, number, muted ? 0 : EPOLLIN));
+    }
+
+    private void control(int operation, int number, int events) {
         try (Arena local = Arena.ofConfined()) {
             MemorySegment event = local.allocate(EVENT_BYTES, 8);
-            event.set(JAVA_INT, 0, EPOLLIN);
+            event.set(JAVA_INT, 0, events);
             event.set(JAVA_INT, DATA, number);
-            CONTROL.call(descriptor, EPOLL_CTL_ADD, number, event.address());
+            CONTROL.call(descriptor, operation, number, event.address());
+        }
+    }
+
+    private void watch(int number, Source source) {
+        sources.put(number, source);
+        try {
+            control(EPOLL_CTL_ADD, number, EPOLLIN);
         } catch (LinuxException e) {
             sources.remove(number);
             source.counter.close();
@@ -82,8 +95,7 @@ public final class EventDispatcher implements AutoCloseable {
                 long count = WAIT.call(descriptor, events.address(), BATCH, -1);
                 for (long n = 0; n < count; n++) {
                     Source source = sources.get(events.get(JAVA_INT, n * EVENT_BYTES + DATA));
-                    if (source != null) {
-                        long _ = source.counter.take();
+                    if (source != null && source.counter.clear()) {
                         source.action.run();
                     }
                 }

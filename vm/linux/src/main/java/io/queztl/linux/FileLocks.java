@@ -66,17 +66,35 @@ public final class FileLocks {
      * @return false if another lock is in the way; nothing has changed then
      */
     public static boolean set(OpenFile file, Range range) {
+        return set(file.descriptor, range);
+    }
+
+    /** As {@link #set(OpenFile, Range)}. */
+    public static boolean set(HostFile file, Range range) {
+        return set(file.descriptor(), range);
+    }
+
+    private static boolean set(int descriptor, Range range) {
         try (Arena arena = Arena.ofConfined()) {
             long lock = struct(arena, range).address();
-            return granted("fcntl", FCNTL.result(file.descriptor, F_OFD_SETLK, lock));
+            return granted("fcntl", FCNTL.result(descriptor, F_OFD_SETLK, lock));
         }
     }
 
     /** A lock that is in the way of this one, or null. */
     public static @Nullable Range conflict(OpenFile file, Range range) {
+        return conflict(file.descriptor, range);
+    }
+
+    /** As {@link #conflict(OpenFile, Range)}. */
+    public static @Nullable Range conflict(HostFile file, Range range) {
+        return conflict(file.descriptor(), range);
+    }
+
+    private static @Nullable Range conflict(int descriptor, Range range) {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment lock = struct(arena, range);
-            FCNTL.call(file.descriptor, F_OFD_GETLK, lock.address());
+            FCNTL.call(descriptor, F_OFD_GETLK, lock.address());
             short type = lock.get(ValueLayout.JAVA_SHORT, TYPE);
             long start = lock.get(Libc.LONG, START);
             long length = lock.get(Libc.LONG, LENGTH);

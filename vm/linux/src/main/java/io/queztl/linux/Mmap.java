@@ -16,6 +16,9 @@ public final class Mmap {
     /** {@code PROT_EXEC}. */
     public static final int PROT_EXEC = 4;
 
+    /** The size of a huge page. */
+    public static final long HUGE_PAGE = 2 << 20;
+
     private static final int MAP_SHARED = 1;
     private static final int MAP_PRIVATE = 2;
     private static final int MAP_FIXED = 0x10;
@@ -154,9 +157,15 @@ public final class Mmap {
     private static MemorySegment over(
             int fd, long offset, long bytes, long reserved, int sharing, Arena arena) {
         MemorySegment all =
-                map(reserved, 0, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, arena);
-        place(all.address(), bytes, sharing | MAP_NORESERVE, fd, offset);
-        return all.asSlice(0, bytes);
+                map(
+                        reserved + HUGE_PAGE,
+                        0,
+                        MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE,
+                        -1,
+                        arena);
+        MemorySegment aligned = all.asSlice(-all.address() & HUGE_PAGE - 1, bytes);
+        place(aligned.address(), bytes, sharing | MAP_NORESERVE, fd, offset);
+        return aligned;
     }
 
     /** Puts something else behind addresses that are mapped. */
@@ -233,6 +242,16 @@ public final class Mmap {
     public static void collapse(MemorySegment pages) {
         preferHugePages(pages);
         MADVISE.once(pages.address(), pages.byteSize(), MADV_COLLAPSE);
+    }
+
+    /**
+     * Moves a part of a {@link #shared} mapping into huge pages, even if the host gives shared
+     * memory none by default (Linux 6.1).
+     *
+     * @return false if the host cannot, or has none free
+     */
+    public static boolean collapseShared(MemorySegment pages) {
+        return MADVISE.once(pages.address(), pages.byteSize(), MADV_COLLAPSE) == 0;
     }
 
     /** Maps a part of a device shared, readable and writable. */

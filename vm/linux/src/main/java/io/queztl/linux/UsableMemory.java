@@ -4,6 +4,8 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -49,6 +51,26 @@ public record UsableMemory(long totalBytes, long availableBytes, boolean limited
                         total == 0 ? Long.MAX_VALUE : total,
                         number(info, "MemAvailable:") << 10,
                         false);
+        for (Group group : groups(root)) {
+            memory = memory.withinGroup(group.folder, group.version);
+        }
+        return memory;
+    }
+
+    /** Returns the outermost control group whose limit is the total; null if there is none. */
+    public @Nullable Path limitingGroup() {
+        for (Group group : groups(Path.of("/")).reversed()) {
+            if (number(read(group.folder.resolve(group.version.limit())), "") == totalBytes) {
+                return group.folder;
+            }
+        }
+        return null;
+    }
+
+    private record Group(Path folder, Version version) {}
+
+    private static List<Group> groups(Path root) {
+        List<Group> all = new ArrayList<>();
         Path groups = root.resolve("sys/fs/cgroup");
         Matcher group = GROUP.matcher(read(root.resolve("proc/self/cgroup")));
         while (group.find()) {
@@ -56,29 +78,27 @@ public record UsableMemory(long totalBytes, long availableBytes, boolean limited
             String path = group.group(2).substring(1);
             if (kinds.isEmpty()) {
                 // Beside groups of version 1, those of version 2 are in 'unified'.
-                memory = memory.within(groups, path, V2);
-                memory = memory.within(groups.resolve("unified"), path, V2);
+                addUpwards(all, groups, path, V2);
+                addUpwards(all, groups.resolve("unified"), path, V2);
             } else if (("," + kinds + ",").contains(",memory,")) {
-                memory = memory.within(groups.resolve("memory"), path, V1);
+                addUpwards(all, groups.resolve("memory"), path, V1);
             }
         }
-        return memory;
+        return all;
     }
 
     /** A container may see its own group as the root, yet be given a path from above that root. */
-    private UsableMemory within(Path top, String path, Version version) {
-        UsableMemory memory = this;
+    private static void addUpwards(List<Group> all, Path top, String path, Version version) {
         try {
             Path named = top.resolve(path).normalize();
             for (@Nullable Path at = named.startsWith(top) ? named : top;
                     at != null && at.startsWith(top);
                     at = at.getParent()) {
-                memory = memory.withinGroup(at, version);
+                all.add(new Group(at, version));
             }
         } catch (InvalidPathException e) {
             // The JVM's locale cannot encode the group's name.
         }
-        return memory;
     }
 
     private UsableMemory withinGroup(Path group, Version version) {

@@ -183,7 +183,7 @@ public final class RunCommand implements Callable<Integer> {
             names = "--cpu",
             paramLabel = "MODEL",
             description =
-                    "CPU model (default: ${DEFAULT-VALUE}); append ',-FEATURE' to hide a feature, or ',+svm' to run KVM in the guest")
+                    "CPU model (default: ${DEFAULT-VALUE}; 'host' needs KVM); append ',-FEATURE' to hide a feature, or ',+svm' to run KVM in the guest")
     private String cpuModel = VmConfig.DEFAULT_CPU_MODEL;
 
     @Option(

@@ -259,7 +259,7 @@ final class Departures implements MigrationSource {
                             instanceof VmDefinition definition) {
                 demand = Demand.of(definition.spec());
             }
-            residents.add(new Resident(vm.id(), vm.name(), demand));
+            residents.add(new Resident(vm.id(), vm.name(), demand, vm.accelerator()));
         }
         return residents;
     }

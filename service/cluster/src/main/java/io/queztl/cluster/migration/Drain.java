@@ -6,8 +6,10 @@ import io.queztl.api.cluster.GroupPolicy;
 import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.cluster.MigrationProgress;
 import io.queztl.api.cluster.MigrationResult;
+import io.queztl.api.spec.AcceleratorChoice;
 import io.queztl.api.spec.PlacementSpec;
 import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
 import io.queztl.cluster.scheduler.Decision;
 import io.queztl.cluster.scheduler.NodeLoad;
 import io.queztl.cluster.scheduler.Scheduler;
@@ -30,6 +32,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** Migrates the VMs of a node, one at a time, each to the best node that passes its check. */
 final class Drain {
@@ -128,7 +131,8 @@ final class Drain {
                                         vm.demand(),
                                         record == null
                                                 ? PlacementSpec.DEFAULT
-                                                : record.placement()));
+                                                : record.placement()),
+                                "kvm".equals(vm.accelerator()));
                 migrated.add(source.migrate(id, target.require(), options, progress));
                 Reasons.record(
                         store,
@@ -170,8 +174,23 @@ final class Drain {
         }
     }
 
-    private Decision target(Workload vm) throws IOException, InterruptedException {
+    /** A guest under KVM goes to the software CPU only if no node can continue it under KVM. */
+    private Decision target(Workload vm, boolean underKvm)
+            throws IOException, InterruptedException {
         List<NodeLoad> measured = loads.gather();
+        if (underKvm && options.accelerator() == null) {
+            try {
+                return target(vm, measured, AcceleratorChoice.KVM);
+            } catch (CommandException e) {
+                DebugLog.ended(Drain.class, "the search for a node with a suitable KVM", e);
+            }
+        }
+        return target(vm, measured, options.accelerator());
+    }
+
+    private Decision target(
+            Workload vm, List<NodeLoad> measured, @Nullable AcceleratorChoice accelerator)
+            throws IOException, InterruptedException {
         Set<String> excluded = new HashSet<>(Set.of(node));
         MigrationOptions check =
                 new MigrationOptions(
@@ -180,7 +199,7 @@ final class Drain {
                         options.lingerSeconds(),
                         options.bytesPerSecond(),
                         options.shared(),
-                        options.accelerator());
+                        accelerator);
         CommandException refusal = null;
         while (true) {
             Decision best =

@@ -16,8 +16,10 @@ public interface MigrationSource {
      *
      * @param id null for a transient VM
      * @param demand nothing for a stopped VM
+     * @param accelerator null for a stopped VM
      */
-    record Resident(@Nullable String id, String name, Demand demand) {}
+    record Resident(
+            @Nullable String id, String name, Demand demand, @Nullable String accelerator) {}
 
     /**
      * Migrates a VM of the node; the migration continues if the caller leaves.

@@ -2,6 +2,7 @@ package io.queztl.cluster.scheduler;
 
 import io.queztl.api.spec.AcceleratorChoice;
 import io.queztl.api.spec.VmSpec;
+import io.queztl.machine.cpu.CpuModelName;
 
 /**
  * What a VM needs of a node.
@@ -23,6 +24,7 @@ public record Demand(int cpus, long memoryBytes, boolean kvm) {
         return new Demand(
                 spec.cpus() / spec.members(),
                 spec.memoryBytes() / spec.members(),
-                spec.accelerator() == AcceleratorChoice.KVM);
+                spec.accelerator() == AcceleratorChoice.KVM
+                        || CpuModelName.isHost(spec.cpuModel()));
     }
 }

@@ -4,7 +4,7 @@ package io.queztl.cluster.scheduler;
  * The size of a node, and how much of it is in use.
  *
  * @param drained it accepts no VMs
- * @param kvm its user can open {@code /dev/kvm}
+ * @param kvm its user can open {@code /dev/kvm}, and no self-test has found it unusable
  * @param usedCpus the vCPUs of its running and starting VMs
  * @param usedMemoryBytes their RAM, whether or not the guests have touched it
  * @param freeMemoryBytes what its host has available, less the RAM of the VMs that are starting

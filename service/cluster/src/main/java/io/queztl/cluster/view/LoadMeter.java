@@ -2,6 +2,8 @@ package io.queztl.cluster.view;
 
 import io.queztl.api.VmInfo;
 import io.queztl.api.cluster.NodeLending;
+import io.queztl.base.files.KvmVerdict;
+import io.queztl.base.files.MemoryPromise;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.VmShares;
 import io.queztl.cluster.scheduler.Demand;
@@ -58,29 +60,40 @@ final class LoadMeter {
                 expected.put(record.id(), demand(record)); // it is failing over to this node
             }
         }
+        long promised = 0;
         for (VmInfo vm : running) {
             if (vm.cpus() != null && vm.memoryBytes() != null) {
                 expected.remove(vm.key());
                 int nodes = VmShares.nodesOf(cluster.local(), vm);
                 cpus += vm.cpus() / nodes;
                 memory += vm.memoryBytes() / nodes;
+                promised += vm.memoryBytes() / nodes + MemoryPromise.PROCESS_BYTES;
             }
         }
         for (NodeLending.Share share : cluster.shares().list()) {
             cpus += share.cpus();
             memory += share.memoryBytes();
+            promised += share.memoryBytes() + MemoryPromise.PROCESS_BYTES;
         }
         UsableMemory usable = UsableMemory.measure();
+        long free = usable.availableBytes();
+        if (MemoryPromise.applies(cluster.home(), usable)) {
+            // The RAM of the expected VMs is subtracted below.
+            promised += expected.size() * MemoryPromise.PROCESS_BYTES;
+            free = Math.min(free, MemoryPromise.room(usable.totalBytes(), promised));
+        }
         NodeLoad load =
                 new NodeLoad(
                         cluster.self(),
                         HostPower.isStopping(cluster.home()),
-                        Files.isReadable(KVM) && Files.isWritable(KVM),
+                        Files.isReadable(KVM)
+                                && Files.isWritable(KVM)
+                                && !KvmVerdict.isUnusable(cluster.home()),
                         Runtime.getRuntime().availableProcessors(),
                         usable.totalBytes(),
                         cpus,
                         memory,
-                        usable.availableBytes());
+                        free);
         for (Demand vm : expected.values()) {
             load = load.plus(vm);
         }

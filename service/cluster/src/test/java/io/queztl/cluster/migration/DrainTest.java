@@ -6,6 +6,7 @@ import io.queztl.api.cluster.DrainResult;
 import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.cluster.MigrationProgress;
 import io.queztl.api.cluster.MigrationResult;
+import io.queztl.api.spec.AcceleratorChoice;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.scheduler.Demand;
@@ -40,6 +41,9 @@ final class DrainTest {
                 Consumer<MigrationProgress> progress) {
             if (refusals.get(vm + ">" + target) instanceof CommandException refusal) {
                 throw refusal;
+            }
+            if (options.accelerator() == AcceleratorChoice.KVM && !"c".equals(target)) {
+                throw new CommandException(ErrorCode.HOST_FAILURE, "another CPU.");
             }
             if (!options.check()) {
                 if (vm.equals(cancelled)) {
@@ -79,7 +83,7 @@ final class DrainTest {
             source.loads.put(node, new NodeLoad(node, false, false, 4, 4 * GIB, 0, 0, 2 * GIB));
         }
         for (String vm : vms) {
-            source.vms.add(new MigrationSource.Resident(vm, vm, new Demand(1, GIB)));
+            source.vms.add(new MigrationSource.Resident(vm, vm, new Demand(1, GIB), "software"));
         }
         return new Drain(
                         "a",
@@ -93,7 +97,7 @@ final class DrainTest {
 
     @Test
     void moreVmsThanFit_areSpreadAndTheRestIsReported() throws Exception {
-        source.vms.add(new MigrationSource.Resident(null, "transient", new Demand(0, 0)));
+        source.vms.add(new MigrationSource.Resident(null, "transient", new Demand(0, 0), null));
         DrainResult result = drain("v1", "v2", "v3", "v4", "v5");
         assertThat(result.migrated())
                 .extracting(MigrationResult::target)
@@ -118,5 +122,15 @@ final class DrainTest {
         DrainResult result = drain("v1", "v2", "v3");
         assertThat(result.migrated()).extracting(MigrationResult::vm).containsExactly("v1");
         assertThat(result.failed()).containsOnlyKeys("v2", "v3");
+    }
+
+    @Test
+    void guestsUnderKvm_stayUnderKvm_whileThereIsRoom() throws Exception {
+        for (String vm : List.of("v1", "v2", "v3")) {
+            source.vms.add(new MigrationSource.Resident(vm, vm, new Demand(1, GIB), "kvm"));
+        }
+        assertThat(drain().migrated())
+                .extracting(MigrationResult::target)
+                .containsExactly("c", "c", "b");
     }
 }

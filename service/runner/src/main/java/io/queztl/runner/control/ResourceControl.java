@@ -3,6 +3,8 @@ package io.queztl.runner.control;
 import io.queztl.api.control.ControlException;
 import io.queztl.api.control.Operation;
 import io.queztl.api.spec.VmSpec;
+import io.queztl.base.CommandException;
+import io.queztl.base.files.MemoryPromise;
 import io.queztl.devices.virtio.balloon.BalloonStatistics;
 import io.queztl.devices.virtio.balloon.VirtioBalloon;
 import io.queztl.vmm.builder.VirtualMachine;
@@ -25,6 +27,7 @@ public final class ResourceControl {
     private final VirtualMachine machine;
     private final VmConfig config;
     private final Hotplug hotplug;
+    private final MemoryPromise promise;
 
     /**
      * Creates the control of a VM.
@@ -32,7 +35,8 @@ public final class ResourceControl {
      * @param config the whole machine, with the maximum of vCPUs and memory
      * @param spec gives the vCPUs and memory that the guest starts with
      */
-    public ResourceControl(RunningVm vm, VmConfig config, VmSpec spec) {
+    public ResourceControl(RunningVm vm, VmConfig config, VmSpec spec, MemoryPromise promise) {
+        this.promise = promise;
         this.vm = vm;
         this.config = config;
         machine = vm.machine();
@@ -102,6 +106,13 @@ public final class ResourceControl {
             hotplug.check(cpus);
         }
         if (memoryBytes != null) {
+            try {
+                if (memoryBytes <= config.memoryBytes()) {
+                    promise.claim(memoryBytes);
+                }
+            } catch (CommandException e) {
+                throw new ControlException(e);
+            }
             hotplug.memory(memoryBytes);
         }
         if (cpus != null && !hotplug.hasOnline(cpus)) {

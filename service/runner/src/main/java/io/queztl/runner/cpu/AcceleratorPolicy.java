@@ -14,6 +14,7 @@ import io.queztl.machine.cpu.AcceleratorException;
 import io.queztl.machine.cpu.AcceleratorProvider.Finding;
 import io.queztl.machine.cpu.AcceleratorProvider.Fitness;
 import io.queztl.machine.cpu.CpuModel;
+import io.queztl.machine.cpu.CpuModelName;
 import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.migration.CpuRequirements;
 import io.queztl.vmm.snapshot.SavedMachine;
@@ -96,6 +97,10 @@ public final class AcceleratorPolicy {
         }
         if (VmNeeds.againstKvm(spec) instanceof Need need) {
             return new Decision(null, need.what() + " needs it", true);
+        }
+        if (CpuModelName.isHost(spec.cpuModel())) {
+            return new Decision(
+                    demanded("--cpu host", spec, history), "'--cpu host' needs it", false);
         }
         return switch (choice) {
             case SOFTWARE -> new Decision(null, VARIABLE + " is 'software'", false);

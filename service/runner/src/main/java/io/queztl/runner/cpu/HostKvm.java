@@ -2,9 +2,9 @@ package io.queztl.runner.cpu;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.FileIdentity;
 import io.queztl.base.files.Home;
+import io.queztl.base.files.KvmVerdict;
 import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.linux.BootClock;
 import io.queztl.machine.cpu.Accelerator;
@@ -82,7 +82,7 @@ public final class HostKvm {
             return new Finding(
                     Fitness.UNUSABLE,
                     false,
-                    "no permission to use /dev/kvm: run 'sudo usermod -aG kvm %s' and log in again."
+                    "no permission to use /dev/kvm: run 'sudo usermod -aG kvm %s' and log in again, or in a CI job 'sudo chmod a+rw /dev/kvm'."
                             .formatted(System.getProperty("user.name")));
         }
         Finding cached = cached(recentWillDo);
@@ -104,7 +104,7 @@ public final class HostKvm {
     }
 
     private Path file() {
-        return CacheFolder.of(home).folder("").resolve("kvm");
+        return KvmVerdict.file(home);
     }
 
     private static String key() throws IOException {

@@ -19,6 +19,9 @@ public final class IdleMemory {
     /** The process is idle if it uses at most this much CPU time between two checks. */
     private static final Duration IDLE = Duration.ofMillis(500);
 
+    /** It is busy if it uses more than this. */
+    private static final Duration BUSY = Duration.ofSeconds(5);
+
     /** How much the heap must have grown to justify pausing an idle guest briefly. */
     private static final long WORTH_BYTES = 8 << 20;
 
@@ -28,6 +31,7 @@ public final class IdleMemory {
     private final Runnable dropCaches;
     private final Trim code;
     private final Trim guest;
+    private final Trim busy;
     private Duration seen = Duration.ZERO;
     private long usedThen;
 
@@ -35,8 +39,10 @@ public final class IdleMemory {
      * @param dropCaches drops what can be recomputed
      * @param code drops machine code, which only an idle guest can spare
      * @param guest releases the memory that the guest does not need
+     * @param busy rearranges the memory of a busy guest for speed
      */
-    private IdleMemory(Runnable dropCaches, Trim code, Trim guest) {
+    private IdleMemory(Runnable dropCaches, Trim code, Trim guest, Trim busy) {
+        this.busy = busy;
         this.code = code;
         this.dropCaches = dropCaches;
         this.guest = guest;
@@ -50,11 +56,11 @@ public final class IdleMemory {
     }
 
     /** Starts a thread that manages this process's memory until it is interrupted. */
-    public static Thread watch(Runnable dropCaches, Trim code, Trim guest) {
+    public static Thread watch(Runnable dropCaches, Trim code, Trim guest, Trim busy) {
         return Thread.ofPlatform()
                 .daemon()
                 .name("queztl-memory")
-                .start(new IdleMemory(dropCaches, code, guest)::watch);
+                .start(new IdleMemory(dropCaches, code, guest, busy)::watch);
     }
 
     /** Releases memory now, unconditionally, for a guest that will be idle. */
@@ -76,7 +82,11 @@ public final class IdleMemory {
     }
 
     private void check() throws InterruptedException {
-        boolean idle = cpuTime().minus(seen).compareTo(IDLE) <= 0;
+        Duration spent = cpuTime().minus(seen);
+        if (spent.compareTo(BUSY) > 0) {
+            busy.run();
+        }
+        boolean idle = spent.compareTo(IDLE) <= 0;
         if (used() - usedThen > (idle ? WORTH_BYTES : Math.max(usedThen, GROWTH_BYTES))) {
             if (idle) {
                 code.run();

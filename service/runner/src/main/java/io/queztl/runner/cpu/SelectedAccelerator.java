@@ -9,8 +9,10 @@ import io.queztl.emulator.ExecutionMode;
 import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.emulator.TranslatedCode;
 import io.queztl.machine.cpu.Accelerator;
+import io.queztl.machine.cpu.CpuIdentity;
 import io.queztl.runner.nodes.ClusterNodes;
 import java.io.PrintStream;
+import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -104,7 +106,12 @@ public final class SelectedAccelerator {
 
     /** Returns a text that differs between the CPUs that a booting guest may see. */
     public String cpuKey() {
-        return isKvm() ? name() + " " + accelerator.hardware() : name();
+        // The caches are left out: on a hybrid CPU they depend on the core that has asked.
+        return accelerator.hardware() instanceof CpuIdentity cpu
+                ? name()
+                        + " "
+                        + List.of(cpu.vendor(), cpu.signature(), cpu.physicalBits(), cpu.traits())
+                : name();
     }
 
     /** Whether the accelerator is KVM. */

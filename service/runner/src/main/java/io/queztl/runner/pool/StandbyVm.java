@@ -6,6 +6,7 @@ import io.queztl.api.spec.ImageReference;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
+import io.queztl.base.files.MemoryPromise;
 import io.queztl.base.process.HostIo;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.oci.RootDisk;
@@ -34,6 +35,7 @@ final class StandbyVm implements Standby {
     private final String key;
     private final BufferedOutput console = new BufferedOutput();
     private final StandbyDisk disk;
+    private final MemoryPromise memory;
     private final BuiltVm paused;
     private final String inputs;
 
@@ -43,6 +45,7 @@ final class StandbyVm implements Standby {
         this.vm = vm;
         key = Objects.requireNonNull(PoolKey.kind(home, vm));
         disk = new StandbyDisk(home);
+        memory = MemoryPromise.open(home);
         paused = EntrypointBoot.standby(home, vm, console.streams(), disk.folder(), REHEARSALS);
         inputs = inputs();
     }
@@ -66,7 +69,7 @@ final class StandbyVm implements Standby {
         } else {
             disk.giveTo(lock.vm());
         }
-        return new VmRunner(home, spec, streams, listener).persistent(lock).standby(paused);
+        return new VmRunner(home, spec, streams, listener).persistent(lock).standby(paused, memory);
     }
 
     /** Returns a text that changes whenever a new boot would yield another VM. */

@@ -112,6 +112,14 @@ public final class EntrypointBoot {
         PrebootedGuest guest = Objects.requireNonNull(PrebootedGuest.of(built, spec, stdio, true));
         Privileges.drop();
         vm.start();
+        if (KvmTrial.applies(built, spec)) {
+            try {
+                KvmTrial.await(built, spec);
+            } catch (KvmTrial.Failure e) {
+                vm.close();
+                throw e;
+            }
+        }
         guest.start();
         while (!agent.isReady()) {
             if (vm.ended()) {

@@ -17,10 +17,15 @@ import org.jspecify.annotations.Nullable;
  * until its init runs, so a guest that fails before that can start again on the software CPU.
  */
 public final class KvmTrial {
-    /** After this time the run continues as if init had been seen. */
+    /** After this time a boot that may rightly be slow is no longer watched. */
     private static final Duration LIMIT = Duration.ofSeconds(20);
 
-    private static final int POLL_MILLIS = 2;
+    /**
+     * How much longer a guest that waits for nothing outside may take, before it counts as hung.
+     */
+    private static final Duration HANG = Duration.ofSeconds(100);
+
+    private static final int POLL_MILLIS = 2, SLOW_POLL_MILLIS = 100;
 
     private KvmTrial() {}
 
@@ -78,18 +83,36 @@ public final class KvmTrial {
     /**
      * Waits until the init of a started guest runs, or the VM has ended.
      *
-     * @throws Failure if the guest has failed before its init
+     * @throws Failure if the guest has failed, or hangs, before its init
      */
-    public static void await(BuiltVm built) throws InterruptedException {
+    public static void await(BuiltVm built, VmSpec spec) throws InterruptedException {
         long start = System.nanoTime();
         while (!hasInit(built)
                 && !built.vm().ended()
                 && System.nanoTime() - start < LIMIT.toNanos()) {
             Thread.sleep(POLL_MILLIS);
         }
+        // Sleeps are counted, so that a stopped or starved process does not blame KVM.
+        for (long slept = 0;
+                !hasInit(built) && !built.vm().ended() && bootsUnhindered(built, spec);
+                slept += SLOW_POLL_MILLIS) {
+            if (slept >= HANG.toMillis()) {
+                throw new Failure("it hung for %d s".formatted(LIMIT.plus(HANG).toSeconds()));
+            }
+            Thread.sleep(SLOW_POLL_MILLIS);
+        }
         if (built.vm().ended() && failure(built) instanceof Failure failure) {
             throw failure;
         }
+    }
+
+    /** Whether the guest reports before it uses a disk or a network, and no option slows it. */
+    private static boolean bootsUnhindered(BuiltVm built, VmSpec spec) {
+        return built.handoff() != null
+                && (spec.guest() instanceof Guest.Stock || spec.guest() instanceof Guest.Image)
+                && GuestKernel.linux(spec.guest()) instanceof Guest.Linux linux
+                && linux.append() == null
+                && !spec.limits().limitsCpu();
     }
 
     /** Returns the failure of a VM that has ended; null if a second attempt is not due. */

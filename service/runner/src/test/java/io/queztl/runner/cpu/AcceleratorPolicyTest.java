@@ -12,6 +12,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
+import io.queztl.base.files.KvmVerdict;
 import io.queztl.machine.cpu.Accelerator;
 import io.queztl.machine.cpu.AcceleratorException;
 import io.queztl.machine.cpu.AcceleratorProvider;
@@ -234,5 +235,14 @@ class AcceleratorPolicyTest {
                                 AcceleratorPolicyTest::demandKvm,
                                 guest(CpuIdentity.SOFTWARE, Feature.AVX, hertz)))
                 .hasMessageContaining("autoibrs");
+    }
+
+    @Test
+    void hostModel_demandsKvm_andTheSchedulerLearnsOfAnUnusableOne() {
+        finding = new Finding(Fitness.UNUSABLE, true, "no kernels.");
+        assertThat(KvmVerdict.isUnusable(home())).isFalse();
+        assertThatThrownBy(() -> decide(spec -> spec.cpuModel("host,-avx512f")))
+                .hasMessage("--cpu host: no kernels.");
+        assertThat(KvmVerdict.isUnusable(home())).isTrue();
     }
 }

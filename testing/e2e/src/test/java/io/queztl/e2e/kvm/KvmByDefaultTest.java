@@ -179,4 +179,42 @@ class KvmByDefaultTest {
                         "queztl: the guest failed under KVM before its init .*software CPU.\nup\nstatus 0\n");
         assertThat(parts.get("later")).contains("an earlier guest failed", "on the software CPU");
     }
+
+    @Test
+    @LongTest
+    void hostModel_hasParavirtualFeatures_andHugePages_alsoWhenRestored() throws Exception {
+        Map<String, String> parts =
+                KvmHost.onQueztl(job, AMD)
+                        .run(
+                                """
+                                queztl run -d --cpu host -c 2 --agent --name first --exec 'while :; do :; done'
+                                part first; queztl exec first sh -c 'dmesg | grep kvm-guest; grep microcode /proc/cpuinfo'
+                                queztl snapshot first one; queztl stop --force first
+                                part software; queztl restore -d --accel software one
+                                part second; queztl restore -d --name second one; queztl exec second sh -c '%s'
+                                part pages; for try in $(seq 120); do grep 'ShmemHugePages: *[1-9]' /proc/meminfo && break; sleep 1; done
+                                queztl stop --force second
+                                """
+                                        .formatted(CONTEND));
+        assertThat(parts.get("first"))
+                .contains("PV spinlocks enabled", "pv remote TLB flush", "PV IPIs", "0xb0021ff");
+        assertThat(parts.get("software")).contains("CPUID");
+        assertThat(parts.get("second")).endsWith("done\n");
+        assertThat(parts.get("pages")).contains("ShmemHugePages");
+    }
+
+    @Test
+    @LongTest
+    void lostInterrupts_leadToTheSoftwareCpu() throws Exception {
+        Map<String, String> parts =
+                KvmHost.onQueztl(job, AMD)
+                        .with(GuestProgram.compile("fail-ioctl", folder), "fail-ioctl")
+                        .run(
+                                """
+                                KVM_SIGNAL_MSI=0x4020aea5
+                                queztl doctor
+                                part boot; ./fail-ioctl $KVM_SIGNAL_MSI 0 queztl run --exec 'echo up'
+                                """);
+        assertThat(parts.get("boot")).contains("(it hung for 120 s)").endsWith("up\n");
+    }
 }

@@ -116,9 +116,13 @@ class VfioTest {
                 host().run(
                                 SETUP
                                         + """
-                                        part disk; queztl run --accel kvm --cpu x86-64-v2 -m 192M --vfio 00:10.0 --exec "$disk; head -n 1 /dev/nvme0n1"
+                                        part disk; queztl run --accel kvm --cpu x86-64-v2 -m 192M --vfio 00:10.0 --exec "$disk; head -n 1 /dev/nvme0n1" --stats 2>stats
+                                        part stats; cat stats
                                         """);
         assertThat(parts.get("disk")).isEqualTo("on the disk\n");
+        assertThat(parts.get("stats"))
+                .as("KVM forwards its interrupts")
+                .containsPattern("assigned +[1-9]");
     }
 
     @ParameterizedTest

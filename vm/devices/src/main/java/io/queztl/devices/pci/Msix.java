@@ -4,6 +4,7 @@ import io.queztl.machine.bus.BusDevice;
 import io.queztl.machine.irq.MsiSink;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The MSI-X capability of a function with its table and pending-bit array (PCI Local Bus
@@ -91,6 +92,22 @@ public final class Msix implements BusDevice {
             data = table[vector * 4 + 2];
         }
         sink.send(address, data);
+    }
+
+    /** Returns what a vector would send now; null while it is masked, or MSI-X is off. */
+    public MsiSink.@Nullable Message message(int vector) {
+        synchronized (lock) {
+            return !enabled || masked || isMasked(vector)
+                    ? null
+                    : new MsiSink.Message(address(vector), table[vector * 4 + 2]);
+        }
+    }
+
+    /** Whether a vector's own mask is set. */
+    public boolean isMasked(int vector) {
+        synchronized (lock) {
+            return (table[vector * 4 + 3] & VECTOR_MASKED) != 0;
+        }
     }
 
     private long address(int vector) {

@@ -85,7 +85,12 @@ public final class AssignedDevice implements Snapshottable<PciDeviceState>, Auto
         }
         interrupts =
                 new AssignedInterrupts(
-                        host, pci, msi, table == null ? null : table.msix, wiring.warnings);
+                        host,
+                        pci,
+                        msi,
+                        table == null ? null : table.msix,
+                        wiring.messages,
+                        wiring.warnings);
         pci.passThrough(new Hardware());
         config.initialize();
         interrupts.start();
@@ -99,7 +104,7 @@ public final class AssignedDevice implements Snapshottable<PciDeviceState>, Auto
                         ? BarKind.PORTS
                         : (flags & BAR_WIDE) != 0 ? BarKind.MEMORY_64 : BarKind.MEMORY_32;
         List<MsixTable.Overlay> overlays =
-                table == null ? List.of() : table.overlays(index, this::unmasked);
+                table == null ? List.of() : table.overlays(index, this::written);
         AssignedBar bar = new AssignedBar(host, index, overlays, wiring.memory, wiring.direct);
         pci.addBar(index, kind, host.size(index), bar);
         if (kind != BarKind.PORTS) {
@@ -108,8 +113,8 @@ public final class AssignedDevice implements Snapshottable<PciDeviceState>, Auto
         bars.add(bar);
     }
 
-    private void unmasked(int vector) {
-        interrupts.unmasked(vector);
+    private void written(int vector) {
+        interrupts.written(vector);
     }
 
     /** The function to plug into the bus. */

@@ -6,8 +6,10 @@ import io.queztl.devices.vfio.HostDevice.Interrupt;
 import io.queztl.linux.EventCounter;
 import io.queztl.linux.EventDispatcher;
 import io.queztl.linux.LinuxException;
+import io.queztl.machine.irq.MsiSink;
 import java.util.ArrayList;
 import java.util.EnumMap;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -16,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps the host device on the kind of interrupt that the guest has enabled, and forwards each one
- * from its eventfd on a thread of its own.
+ * from its eventfd on a thread of its own. Under KVM the kernel forwards unmasked messages itself.
  *
  * <p>Lock order: this, the {@link PciDevice}, the interrupt controllers.
  */
@@ -29,6 +31,7 @@ final class AssignedInterrupts implements AutoCloseable {
     private final @Nullable Msi msi;
     private final @Nullable Msix msix;
     private final Consumer<String> warnings;
+    private final MsiSink sink;
     private final EventDispatcher dispatcher;
     private final boolean hasPin;
 
@@ -46,6 +49,9 @@ final class AssignedInterrupts implements AutoCloseable {
     /** The MSI-X vectors up to the highest that the guest has unmasked. */
     private int usedVectors = 1;
 
+    /** The counters that the kernel forwards, with their messages. */
+    private final Map<EventCounter, MsiSink.Message> direct = new HashMap<>();
+
     private boolean pinAsserted;
     private boolean warned;
 
@@ -57,7 +63,9 @@ final class AssignedInterrupts implements AutoCloseable {
             PciDevice pci,
             @Nullable Msi msi,
             @Nullable Msix msix,
+            MsiSink sink,
             Consumer<String> warnings) {
+        this.sink = sink;
         this.host = host;
         this.pci = pci;
         this.msi = msi;
@@ -75,11 +83,13 @@ final class AssignedInterrupts implements AutoCloseable {
         follow();
     }
 
-    /** The guest has unmasked an MSI-X vector. */
-    synchronized void unmasked(int vector) {
-        if (vector >= usedVectors) {
+    /** The guest has written the entry of an MSI-X vector. */
+    synchronized void written(int vector) {
+        if (vector >= usedVectors && !Objects.requireNonNull(msix).isMasked(vector)) {
             usedVectors = vector + 1;
             follow();
+        } else if (vector < connected) {
+            route(vector);
         }
     }
 
@@ -87,8 +97,39 @@ final class AssignedInterrupts implements AutoCloseable {
     synchronized void follow() {
         if (msix != null && msix.enabled()) {
             followMsix(msix);
+        } else {
+            followMsiOrPin();
+        }
+        for (int vector = 0; vector < connected; vector++) {
+            route(vector);
+        }
+    }
+
+    private void route(int vector) {
+        route(
+                Objects.requireNonNull(counters.get(kind)).get(vector),
+                switch (kind) {
+                    case MSIX -> Objects.requireNonNull(msix).message(vector);
+                    case MSI -> Objects.requireNonNull(msi).message(vector);
+                    case null, default -> null;
+                });
+    }
+
+    /** An interrupt that comes during the change stays in the counter for its next reader. */
+    private void route(EventCounter counter, MsiSink.@Nullable Message message) {
+        if (Objects.equals(direct.get(counter), message)) {
             return;
         }
+        if (direct.remove(counter) != null) {
+            sink.disconnect(counter);
+        }
+        if (message != null && sink.connect(counter, message)) {
+            direct.put(counter, message);
+        }
+        dispatcher.mute(counter, direct.containsKey(counter));
+    }
+
+    private void followMsiOrPin() {
         int vectors = msi == null ? 0 : msi.enabledVectors();
         Interrupt wanted = vectors > 0 ? Interrupt.MSI : hasPin ? Interrupt.INTX : null;
         int count = Math.max(vectors, 1);
@@ -141,6 +182,7 @@ final class AssignedInterrupts implements AutoCloseable {
     }
 
     private void disconnect() {
+        List.copyOf(direct.keySet()).forEach(counter -> route(counter, null));
         if (kind != null && connected > 0) {
             host.disconnect(kind);
         }

@@ -2,6 +2,7 @@ package io.queztl.devices.vfio;
 
 import io.queztl.devices.pci.PciDevice;
 import io.queztl.machine.irq.MsiSink;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The emulated MSI capability of an assigned device, without per-vector masking (PCI Local Bus
@@ -49,10 +50,18 @@ final class Msi {
 
     /** Sends a vector's message, if it is enabled. */
     void raise(int vector) {
-        int vectors = enabledVectors();
-        if (vector < vectors) {
-            long address = pci.readConfig(offset + ADDRESS, wide ? 8 : 4);
-            sink.send(address, (int) pci.readConfig(data(), 2) & -vectors | vector);
+        if (message(vector) instanceof MsiSink.Message message) {
+            sink.send(message.address(), message.data());
         }
+    }
+
+    /** Returns a vector's message; null unless it is enabled. */
+    MsiSink.@Nullable Message message(int vector) {
+        int vectors = enabledVectors();
+        return vector >= vectors
+                ? null
+                : new MsiSink.Message(
+                        pci.readConfig(offset + ADDRESS, wide ? 8 : 4),
+                        (int) pci.readConfig(data(), 2) & -vectors | vector);
     }
 }

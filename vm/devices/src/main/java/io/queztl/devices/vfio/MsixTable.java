@@ -16,7 +16,7 @@ import java.util.function.IntConsumer;
 final class MsixTable {
     private static final int CONTROL = 2, TABLE = 4, PENDING = 8, CAPABILITY_BYTES = 12;
     private static final int TABLE_SIZE = 0x7ff, BAR = 7;
-    private static final int ENTRY = 16, VECTOR_CONTROL = 12, MASKED = 1;
+    private static final int ENTRY = 16;
 
     final Msix msix;
     private final int table;
@@ -42,13 +42,13 @@ final class MsixTable {
     /**
      * Returns the emulated ranges of a BAR.
      *
-     * @param unmasked receives each vector that the guest unmasks
+     * @param written receives each vector whose entry the guest has written
      */
-    List<Overlay> overlays(int bar, IntConsumer unmasked) {
+    List<Overlay> overlays(int bar, IntConsumer written) {
         List<Overlay> overlays = new ArrayList<>();
         if ((table & BAR) == bar) {
             long bytes = (long) ENTRY * msix.vectors();
-            overlays.add(new Overlay(offset(table), bytes, new Entries(unmasked)));
+            overlays.add(new Overlay(offset(table), bytes, new Entries(written)));
         }
         if ((pending & BAR) == bar) {
             long bytes = (long) Long.BYTES * Math.ceilDiv(msix.vectors(), Long.SIZE);
@@ -62,10 +62,10 @@ final class MsixTable {
     }
 
     private final class Entries implements BusDevice {
-        private final IntConsumer unmasked;
+        private final IntConsumer written;
 
-        Entries(IntConsumer unmasked) {
-            this.unmasked = unmasked;
+        Entries(IntConsumer written) {
+            this.written = written;
         }
 
         @Override
@@ -76,10 +76,7 @@ final class MsixTable {
         @Override
         public void write(long offset, int size, long value) {
             msix.write(offset, size, value);
-            long vector = offset / ENTRY;
-            if ((msix.read(vector * ENTRY + VECTOR_CONTROL, 4) & MASKED) == 0) {
-                unmasked.accept((int) vector);
-            }
+            written.accept((int) (offset / ENTRY));
         }
     }
 

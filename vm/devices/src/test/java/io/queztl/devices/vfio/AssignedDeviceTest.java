@@ -15,11 +15,14 @@ import io.queztl.devices.pci.PciConfigSpace;
 import io.queztl.devices.pci.PciDevice;
 import io.queztl.devices.pci.PciDeviceState;
 import io.queztl.devices.vfio.HostDevice.Interrupt;
+import io.queztl.linux.EventCounter;
 import io.queztl.machine.bus.Bus;
+import io.queztl.machine.irq.MsiSink;
 import io.queztl.machine.memory.BarMapper;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.testkit.random.Seeds;
 import java.lang.foreign.MemorySegment;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -49,18 +52,34 @@ class AssignedDeviceTest {
 
     private volatile boolean pinHigh;
 
+    /** What the kernel would forward, if it can. */
+    private final Map<EventCounter, Integer> forwarded = new HashMap<>();
+
+    private boolean forwards;
+
     private final AssignedDevice device =
             new AssignedDevice(
                     host,
                     new AssignedDevice.Wiring(
-                            memory,
-                            new Mapper(),
-                            mmio,
-                            ports,
-                            (address, data) -> events.add("%x:%x".formatted(address, data)),
-                            this::pin,
-                            events::add));
+                            memory, new Mapper(), mmio, ports, new Sink(), this::pin, events::add));
     private final PciDevice pci = device.pci();
+
+    private final class Sink implements MsiSink {
+        @Override
+        public void send(long address, int data) {
+            events.add("%x:%x".formatted(address, data));
+        }
+
+        @Override
+        public boolean connect(EventCounter counter, MsiSink.Message message) {
+            return forwards && forwarded.put(counter, message.data()) == null;
+        }
+
+        @Override
+        public void disconnect(EventCounter counter) {
+            assertThat(forwarded.remove(counter)).isNotNull();
+        }
+    }
 
     private final class Mapper implements BarMapper {
         @Override
@@ -242,6 +261,27 @@ class AssignedDeviceTest {
         assertThat(events.take()).isEqualTo("fee01000:111");
         unmask(63);
         assertThat(events.take()).contains("0000:03:00.0 gets no interrupts", "64 of kind MSIX");
+    }
+
+    @Test
+    void msix_isLeftToTheKernel_onlyWhileUnmasked() throws InterruptedException {
+        forwards = true;
+        pci.writeConfig(MSIX + 2, 2, 0x8000);
+        unmask(0);
+        unmask(1);
+        mmio.write(BASE + TABLE + 16 + 8, 4, 0x55);
+        assertThat(forwarded.values()).containsExactlyInAnyOrder(0x100, 0x55);
+        mmio.write(BASE + TABLE + 12, 4, 1);
+        assertThat(forwarded.values()).containsExactly(0x55);
+        host.fire(Interrupt.MSIX, 1);
+        host.fire(Interrupt.MSIX, 0);
+        while (mmio.read(BASE + PENDING, 8) != 1) {
+            Thread.sleep(1);
+        }
+        unmask(0);
+        assertThat(events).containsExactly("fee01000:100");
+        pci.writeConfig(MSIX + 2, 2, 0xc000);
+        assertThat(forwarded).isEmpty();
     }
 
     @Test

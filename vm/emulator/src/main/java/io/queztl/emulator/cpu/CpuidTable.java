@@ -52,7 +52,9 @@ public final class CpuidTable {
     }
 
     private static Set<Feature> implemented() {
-        return EnumSet.complementOf(EnumSet.copyOf(MISSING));
+        Set<Feature> all = EnumSet.complementOf(EnumSet.copyOf(MISSING));
+        all.removeAll(Feature.ofKvmOnly());
+        return all;
     }
 
     /** That of one of several CPUs with all that is implemented. */

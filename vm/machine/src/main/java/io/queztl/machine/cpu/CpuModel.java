@@ -19,7 +19,8 @@ import java.util.Set;
  */
 public record CpuModel(String name, Set<Feature> features, CpuIdentity identity) {
     /**
-     * The widest physical address of any model: UEFI firmware maps all of it, in pages of 2 MiB.
+     * The widest physical address of a portable model: UEFI firmware maps all of it, in pages of 2
+     * MiB.
      */
     public static final int PHYSICAL_BITS = 40;
 

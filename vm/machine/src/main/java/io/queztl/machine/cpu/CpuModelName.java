@@ -15,6 +15,9 @@ import java.util.Set;
  * </pre>
  */
 public final class CpuModelName {
+    /** The model with all that KVM can offer on a host. No other accelerator can continue it. */
+    public static final String HOST = "host";
+
     private static final String SVM = "+svm",
             INTEL = "vendor=intel",
             AMD = "vendor=amd",
@@ -58,6 +61,11 @@ public final class CpuModelName {
         return new CpuModel(name, model.features(), model.identity());
     }
 
+    /** Whether a name is that of {@link #HOST}, with any options. */
+    public static boolean isHost(String name) {
+        return name.equals(HOST) || name.startsWith(HOST + ",");
+    }
+
     /** Whether only the software CPU can provide the model of a name. */
     public static boolean isEmulated(String name) {
         return name.contains("," + SVM) || name.contains(",vendor=");
@@ -68,6 +76,10 @@ public final class CpuModelName {
             if (model.name().equals(name)) {
                 return model;
             }
+        }
+        if (name.equals(HOST)) {
+            throw new IllegalArgumentException(
+                    "'--cpu host' needs KVM, but this VM is to run on the software CPU; use '--cpu max'");
         }
         throw new IllegalArgumentException(
                 "unknown CPU model '%s'; choose one of %s with --cpu"

@@ -32,10 +32,7 @@ final class CpuidLeaves {
     /** Timing information, as VMware defined it and KVM guests look for it. */
     private static final int MAX_HYPERVISOR = 0x4000_0010;
 
-    /**
-     * KVM_FEATURE_CLOCKSOURCE2 and KVM_FEATURE_CLOCKSOURCE_STABLE_BIT. Apart from PV_UNHALT, Linux
-     * uses KVM's features for crowded hosts only with stolen time, which Queztl does not account.
-     */
+    /** KVM_FEATURE_CLOCKSOURCE2 and KVM_FEATURE_CLOCKSOURCE_STABLE_BIT, which every model has. */
     private static final int KVM_FEATURES = 1 << 3 | 1 << 24;
 
     /** The frequency of the local APIC timers, in every implementation. */
@@ -186,7 +183,12 @@ final class CpuidLeaves {
                 characters(name, 0),
                 characters(name, 4),
                 characters(name, 8));
-        add(HYPERVISOR + 1, KVM_FEATURES | identity.paravirtualFeatures(), 0, 0, 0);
+        add(
+                HYPERVISOR + 1,
+                KVM_FEATURES | features(HYPERVISOR + 1, EAX) | identity.paravirtualFeatures(),
+                0,
+                0,
+                0);
         add(MAX_HYPERVISOR, (int) (hertz / 1000), APIC_KILOHERTZ, 0, 0);
     }
 

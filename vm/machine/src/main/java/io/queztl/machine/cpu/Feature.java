@@ -103,7 +103,28 @@ public enum Feature {
     PREFETCHW(0x8000_0001, Register.ECX, 8),
 
     // Leaf 0x80000008.
-    CLZERO(0x8000_0008, Register.EBX, 0);
+    CLZERO(0x8000_0008, Register.EBX, 0),
+
+    // AVX-512.
+    AVX512F(7, Register.EBX, 16),
+    AVX512DQ(7, Register.EBX, 17),
+    AVX512IFMA(7, Register.EBX, 21),
+    AVX512CD(7, Register.EBX, 28),
+    AVX512BW(7, Register.EBX, 30),
+    AVX512VL(7, Register.EBX, 31),
+    AVX512VBMI(7, Register.ECX, 1),
+    AVX512_VBMI2(7, Register.ECX, 6),
+    AVX512_VNNI(7, Register.ECX, 11),
+    AVX512_BITALG(7, Register.ECX, 12),
+    AVX512_VPOPCNTDQ(7, Register.ECX, 14),
+    AVX512_FP16(7, Register.EDX, 23),
+
+    // KVM's paravirtual features (Linux Documentation/virt/kvm/x86/cpuid.rst).
+    KVM_STEAL_TIME(0x4000_0001, Register.EAX, 5),
+    KVM_PV_EOI(0x4000_0001, Register.EAX, 6),
+    KVM_PV_TLB_FLUSH(0x4000_0001, Register.EAX, 9),
+    KVM_PV_IPI(0x4000_0001, Register.EAX, 11),
+    KVM_PV_SCHED_YIELD(0x4000_0001, Register.EAX, 13);
 
     /** CPUID result registers, in the order in which results are stored. */
     public static final class Register {
@@ -126,6 +147,11 @@ public enum Feature {
         this.leaf = leaf;
         this.register = register;
         this.bit = bit;
+    }
+
+    /** Returns the features that only KVM provides: AVX-512, and its paravirtual ones. */
+    public static Set<Feature> ofKvmOnly() {
+        return EnumSet.range(AVX512F, KVM_PV_SCHED_YIELD);
     }
 
     /** Returns the name that messages and {@code --cpu} use. */

@@ -9,6 +9,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.util.BitSet;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,6 +32,9 @@ public final class RamFile implements AutoCloseable {
     private static final int PAGE = SecondStage.PAGE_SIZE;
     private static final long PIECE = 16 << 20;
     private static final MemorySegment ZEROS = MemorySegment.ofArray(new byte[PAGE]);
+
+    /** Each refused huge page may have made the host compact its memory. */
+    private static final int MOST_REFUSALS = 16;
 
     private final Memfd file;
     private final MemorySegment ram;
@@ -302,6 +306,37 @@ public final class RamFile implements AutoCloseable {
                 boolean _ = Mmap.discard(ram.asSlice(first, at - first));
             }
         }
+    }
+
+    /**
+     * Moves each aligned 2 MiB that the guest has filled into a huge page, which takes no more
+     * memory. The machine may run, but RAM must not be frozen or closed meanwhile.
+     *
+     * @param cancelled asked before each huge page
+     * @return the bytes that are in huge pages
+     */
+    public long collapse(BooleanSupplier cancelled) {
+        long huge = 0;
+        int refusals = 0;
+        try (HostFile own = file.open()) {
+            for (long data = own.nextData(0), hole;
+                    live && data >= 0 && (hole = own.nextHole(data)) > data;
+                    data = own.nextData(hole)) {
+                for (long at = data + Mmap.HUGE_PAGE - 1 & -Mmap.HUGE_PAGE;
+                        at + Mmap.HUGE_PAGE <= hole;
+                        at += Mmap.HUGE_PAGE) {
+                    if (refusals == MOST_REFUSALS || cancelled.getAsBoolean()) {
+                        return huge;
+                    }
+                    if (Mmap.collapseShared(ram.asSlice(at, Mmap.HUGE_PAGE))) {
+                        huge += Mmap.HUGE_PAGE;
+                    } else {
+                        refusals++;
+                    }
+                }
+            }
+        }
+        return huge;
     }
 
     private boolean zero(long page) {

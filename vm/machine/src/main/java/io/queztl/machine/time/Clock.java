@@ -1,5 +1,7 @@
 package io.queztl.machine.time;
 
+import java.util.function.LongUnaryOperator;
+
 /** The time of one VM, in nanoseconds, and the date. The time stops while the VM is paused. */
 public interface Clock {
     /** See {@link #behindHost}. */
@@ -32,4 +34,11 @@ public interface Clock {
 
     /** Registers {@code listener} to run each time the clock resumes after a pause. */
     default void onResume(Runnable listener) {}
+
+    /**
+     * Registers a second clock that the guest reads, and that may run faster. At each pause, with
+     * all vCPUs stopped, {@code listener} receives this clock's time, and returns the time to pause
+     * at: the same or a later one.
+     */
+    default void onPause(LongUnaryOperator listener) {}
 }

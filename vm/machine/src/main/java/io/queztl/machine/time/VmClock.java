@@ -3,6 +3,7 @@ package io.queztl.machine.time;
 import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.LongUnaryOperator;
 
 /** A {@link Clock} over {@link System#nanoTime()} that can be paused, slowed and advanced. */
 public final class VmClock implements Clock {
@@ -10,6 +11,7 @@ public final class VmClock implements Clock {
     private volatile long pausedAt = -1;
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
 
+    private final List<LongUnaryOperator> pauseListeners = new CopyOnWriteArrayList<>();
     private final double slowdown;
 
     /** Whether other nodes advance it, so that nothing may compute it from the host's clock. */
@@ -82,6 +84,11 @@ public final class VmClock implements Clock {
         listeners.add(listener);
     }
 
+    @Override
+    public void onPause(LongUnaryOperator listener) {
+        pauseListeners.add(listener);
+    }
+
     /** Sets the clock to a time and pauses it there until {@link #resume}. */
     public synchronized void standAt(long nanos) {
         pausedAt = nanos;
@@ -91,6 +98,9 @@ public final class VmClock implements Clock {
     public synchronized void pause() {
         if (pausedAt < 0) {
             pausedAt = host() - offset;
+            for (LongUnaryOperator listener : pauseListeners) {
+                pausedAt = listener.applyAsLong(pausedAt);
+            }
         }
     }
 

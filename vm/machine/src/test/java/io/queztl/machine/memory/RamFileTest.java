@@ -2,8 +2,10 @@ package io.queztl.machine.memory;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.queztl.linux.HostFile;
+import io.queztl.linux.Mmap;
 import io.queztl.linux.SparseCopy;
 import java.io.IOException;
 import java.lang.foreign.Arena;
@@ -164,6 +166,28 @@ class RamFileTest {
                 memory.write(page, bytes);
             }
             System.arraycopy(bytes, 0, expected, page, bytes.length);
+        }
+    }
+
+    @Test
+    void filledRanges_becomeHugePages_andHolesStay() {
+        try (GuestMemory memory = new GuestMemory(BYTES)) {
+            RamFile file = file(memory);
+            assertThat(memory.ram().address() % Mmap.HUGE_PAGE).isZero();
+            memory.ram().asSlice(1 << 20, 6 << 20).fill((byte) 7);
+            long before = file.dataBytes(0);
+            long huge = file.collapse(() -> false);
+            assumeTrue(huge != 0 && before == 6 << 20, "the host does not collapse small pages");
+            assertThat(huge).isLessThanOrEqualTo(4 << 20);
+            assertThat(file.dataBytes(0)).isEqualTo(before);
+            file.discard(2 << 20, PAGE);
+            assertThat(memory.read8(2 << 20)).isZero();
+            try (HostFile frozen = file.freeze()) {
+                memory.write64(4 << 20, 1);
+                assertThat(first(frozen, 4 << 20)).isEqualTo(0x0707_0707_0707_0707L);
+            }
+            settle(file);
+            assertThat(memory.read64(4 << 20)).isOne();
         }
     }
 }

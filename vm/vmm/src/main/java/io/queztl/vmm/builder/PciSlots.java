@@ -93,7 +93,7 @@ final class PciSlots implements StandardDevices.Slots {
         } catch (IllegalStateException e) {
             throw new VmException(
                     VmException.Code.CONFIGURATION,
-                    "the BARs of the assigned devices do not fit into the guest's addresses; assign fewer devices.",
+                    "the BARs of the assigned devices do not fit into the guest's addresses; add '--cpu host' for the host's address width, or assign fewer devices.",
                     e);
         }
     }

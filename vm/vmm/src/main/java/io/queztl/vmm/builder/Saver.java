@@ -353,6 +353,26 @@ final class Saver {
         }
     }
 
+    /** See {@link VirtualMachine#useHugePages}. */
+    void useHugePages() throws InterruptedException {
+        RamFile ram = board.memory.file();
+        if (ram == null || board.memory.hasUnseenWrites() || !ramAtWork.tryLock()) {
+            return;
+        }
+        try {
+            BooleanSupplier cancelled =
+                    () -> machine.ended() || migrating || ramAtWork.hasQueuedThreads();
+            if (started.getAsBoolean() && !cancelled.getAsBoolean()) {
+                settle(ram);
+                ram.collapse(cancelled);
+            }
+        } catch (VmException | LinuxException e) {
+            // The guest runs as before, only slower.
+        } finally {
+            ramAtWork.unlock();
+        }
+    }
+
     /** See {@link VirtualMachine#trim}. */
     void trim() throws InterruptedException {
         RamFile ram = board.memory.file();

@@ -414,6 +414,14 @@ public final class VirtualMachine implements AutoCloseable {
         saver.trim();
     }
 
+    /**
+     * Moves the RAM that the guest has filled into huge pages. Restored RAM is copied first, with
+     * short pauses.
+     */
+    public void useHugePages() throws InterruptedException {
+        saver.useHugePages();
+    }
+
     private void hold(Holder holder) {
         try {
             holds.hold(holder);
