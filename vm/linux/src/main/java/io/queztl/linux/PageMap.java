@@ -6,13 +6,15 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.BitSet;
 
 /** What the kernel says of this process's pages ({@code /proc/self/pagemap}). */
 public final class PageMap {
     private static final Path FILE = Path.of("/proc/self/pagemap");
     private static final int PAGE = 4096;
-    private static final int ENTRIES = 8192;
+    private static final int ENTRIES = 4096;
+    private static final byte[] UNTOUCHED = new byte[ENTRIES * Long.BYTES];
     private static final long PRESENT = 1L << 63;
     private static final long SWAPPED = 1L << 62;
 
@@ -30,7 +32,8 @@ public final class PageMap {
     public static BitSet written(MemorySegment pages) {
         int count = Math.toIntExact(pages.byteSize() / PAGE);
         BitSet written = new BitSet(count);
-        ByteBuffer entries = ByteBuffer.allocateDirect(ENTRIES * Long.BYTES);
+        long[] values = new long[ENTRIES];
+        ByteBuffer entries = ByteBuffer.allocate(ENTRIES * Long.BYTES);
         entries.order(ByteOrder.nativeOrder());
         try (FileChannel file = FileChannel.open(FILE)) {
             for (int page = 0; page < count; ) {
@@ -41,12 +44,18 @@ public final class PageMap {
                         throw new IOException("an entry is missing");
                     }
                 }
-                for (entries.flip(); entries.hasRemaining(); page++) {
-                    long value = entries.getLong();
-                    if ((value & (PRESENT | SWAPPED)) != 0 && (value & FILE_PAGE) == 0) {
-                        written.set(page);
+                int read = entries.flip().limit() / Long.BYTES;
+                // Most of a guest's RAM is untouched, and the JVM has not compiled this loop.
+                if (!Arrays.equals(entries.array(), UNTOUCHED)) {
+                    entries.asLongBuffer().get(values, 0, read);
+                    for (int i = 0; i < read; i++) {
+                        if ((values[i] & (PRESENT | SWAPPED)) != 0
+                                && (values[i] & FILE_PAGE) == 0) {
+                            written.set(page + i);
+                        }
                     }
                 }
+                page += read;
             }
         } catch (IOException e) {
             // Not every host has this file: gVisor has none.
