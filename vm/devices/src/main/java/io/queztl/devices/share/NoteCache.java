@@ -16,6 +16,18 @@ final class NoteCache {
 
     private final @Nullable Entry[] entries = new Entry[SLOTS];
 
+    private String lastText = "";
+    private Notes.@Nullable Note lastParsed;
+
+    /** Parses a note; most files of a folder have the same. */
+    Notes.@Nullable Note parse(String text) {
+        if (!text.equals(lastText)) {
+            lastParsed = Notes.Note.parse(text);
+            lastText = text;
+        }
+        return lastParsed;
+    }
+
     /** Returns the entry of a file, unless the file has changed since {@link #put}. */
     @Nullable Entry get(FileStatus now) {
         return entries[slot(now)] instanceof Entry entry

@@ -57,12 +57,13 @@ public final class Notes {
 
         @Override
         public String toString() {
-            return "%d %d %o %d"
-                    .formatted(
-                            Integer.toUnsignedLong(user),
-                            Integer.toUnsignedLong(group),
-                            mode,
-                            device);
+            return Integer.toUnsignedLong(user)
+                    + " "
+                    + Integer.toUnsignedLong(group)
+                    + " "
+                    + Integer.toOctalString(mode)
+                    + " "
+                    + device;
         }
 
         static @Nullable Note parse(String text) {
@@ -181,8 +182,8 @@ public final class Notes {
         }
     }
 
-    private static @Nullable Note read(Inode inode) {
-        return inode.attribute(ATTRIBUTE) instanceof String text ? Note.parse(text) : null;
+    private @Nullable Note read(Inode inode) {
+        return inode.attribute(ATTRIBUTE) instanceof String text ? cache.parse(text) : null;
     }
 
     /** Lifts the mode, which changes the file's change time, so the result is cached at once. */
