@@ -24,6 +24,14 @@ public final class JvmCompilers {
      */
     private static final long SECONDS = 2_000_000_000;
 
+    /**
+     * Interrupts and page faults, each of which runs Java code. With stored translations a busy
+     * guest interprets little, but has so many within a second or two; a boot has fewer.
+     */
+    private static final long EVENTS = 8_000;
+
+    private static final int PAGE_FAULT = 14;
+
     /** Interpreted instructions of one vCPU from which on C2 pays for the interpreter's loop. */
     private static final long MANY = 30_000_000;
 
@@ -94,10 +102,14 @@ public final class JvmCompilers {
         }
     }
 
+    private static boolean hasManyEvents(Cpu c) {
+        return c.counters.interrupts + c.counters.faults[PAGE_FAULT] > EVENTS;
+    }
+
     /** To be called now and then by each vCPU. */
     static void look(Cpu c) {
         long interpreted = c.counters.interpreted;
-        if (alone && (interpreted > BOOT || c.instructions > SECONDS)) {
+        if (alone && (interpreted > BOOT || c.instructions > SECONDS || hasManyEvents(c))) {
             all();
         }
         if (quick && interpreted > MANY) {
