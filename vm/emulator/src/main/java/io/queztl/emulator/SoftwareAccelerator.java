@@ -210,9 +210,8 @@ public final class SoftwareAccelerator implements Accelerator {
             shared.exclusive.register(cpu);
             sight.add(cpu);
             Reset.powerOn(cpu);
-            // A sandboxed process would keep pages that another node has claimed, and copies of
-            // code that a host device has overwritten.
-            boolean sandboxed = peers == null && !shared.unseenWrites;
+            // A sandboxed process would keep copies of code that a host device has overwritten.
+boolean sandboxed = !shared.unseenWrites;
             SoftwareVcpu vcpu = new SoftwareVcpu(cpu, sandboxed ? nativeMode() : NativeMode.OFF);
             if (check != Check.NONE) {
                 vcpu.interpreter().check(check == Check.ALL);

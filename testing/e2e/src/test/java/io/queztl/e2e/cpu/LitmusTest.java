@@ -1,5 +1,6 @@
 package io.queztl.e2e.cpu;
 
+import org.junit.jupiter.params.provider.ValueSource;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.e2e.cluster.TestCluster;
@@ -45,12 +46,13 @@ class LitmusTest {
     }
 
     /** Frames are delayed at random, which reorders the connections, and the clocks are skewed. */
-    @Test
-    void acrossNodes_seesNothingThatTsoForbids() throws Exception {
+    @ParameterizedTest
+@ValueSource(strings = {"off", "always"})
+void acrossNodes_seesNothingThatTsoForbids(String nativeMode) throws Exception {
         Map<String, String> faults =
                 Map.of(
                         "QUEZTL_JAVA_OPTIONS",
-                        "-Dqueztl.dsm.jitterMicros=200 -Dqueztl.dsm.skewPercent=5");
+                        "-Dqueztl.dsm.jitterMicros=200 -Dqueztl.dsm.skewPercent=5 -Dqueztl.cpu.native=" + nativeMode);
         try (TestCluster cluster = TestCluster.start(VCPUS, faults)) {
             List<String> options =
                     List.of(
@@ -60,8 +62,7 @@ class LitmusTest {
                             "tcp",
                             "--append",
                             "quiet litmus_divisor=200");
-            check(
-                    "nodes",
+            check("nodes-" + nativeMode,
                     options,
                     line -> {
                         // The launcher of a demo node needs the cluster's folders.

@@ -1,5 +1,6 @@
 package io.queztl.emulator.mmu;
 
+import io.queztl.emulator.nativemode.NativeCpu;
 import io.queztl.emulator.cpu.Cpu;
 import io.queztl.machine.node.OtherNodes;
 import io.queztl.machine.node.PageAccess;
@@ -38,7 +39,11 @@ public final class RemotePages implements TlbOwner {
         }
     }
 
-    void insist(int attempt) {
+    /** Like {@link #need}, but returns false instead of waiting for another node. */
+public boolean takeIfPresent(long page, boolean write, long linear) {
+return pages.take(page, write, linear); }
+
+void insist(int attempt) {
         pages.insist(attempt);
     }
 
@@ -68,6 +73,7 @@ public final class RemotePages implements TlbOwner {
     public void drop(long page, long linear, boolean writesOnly) {
         // Translated code may hold the result of a lookup for the next instructions.
         c.mem.fetchGeneration++;
+if (c.nativeCpu instanceof NativeCpu natively) { natively.losePage(page); }
         if (linear == PageAccess.ANY_ADDRESS) {
             c.mem.now.flushData(page, writesOnly);
         } else {
@@ -78,5 +84,6 @@ public final class RemotePages implements TlbOwner {
     @Override
     public void dropAll() {
         c.mem.flushAll();
+if (c.nativeCpu instanceof NativeCpu natively) { natively.loseAllPages(); }
     }
 }

@@ -1,5 +1,7 @@
 package io.queztl.emulator.nativemode;
 
+import io.queztl.machine.node.PageAccess;
+import io.queztl.emulator.mmu.RemotePages;
 import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.mmu.RawMemory;
 import io.queztl.machine.cpu.CpuModel;
@@ -53,8 +55,11 @@ final class GuestTables {
 
     private long read(long entryAbove, long linear, int shift) {
         long page = stage.ramPage(entryAbove & ADDRESS);
-        return page < 0 ? 0 : HOST.getLong(host + page + (linear >>> shift & ENTRIES - 1) * 8);
-    }
+        return page < 0 ? 0 : entry(page, (int) (linear >>> shift) & ENTRIES - 1); }
+
+private long entry(long page, int index) {
+if (c.remote instanceof RemotePages remote) { remote.need(page, false, PageAccess.NO_ADDRESS); }
+return HOST.getLong(host + page + 8L * index); }
 
     /** Whether the guest has mapped anything in the GiB that holds an address. */
     boolean usesGib(long linear) {
@@ -64,7 +69,9 @@ final class GuestTables {
 
     /** Whether an address space has nothing where Linux puts the stack: its process has exited. */
     boolean isDismantled(long root) {
-        return (read(root, StubLayout.END, TOP_SHIFT) & PRESENT) == 0;
+        // This is only a hint, so an outdated copy of another node's page will do.
+long page = stage.ramPage(root);
+return page < 0 || (HOST.getLong(host + page + (StubLayout.END >>> TOP_SHIFT & ENTRIES - 1) * 8) & PRESENT) == 0;
     }
 
     /** Selects the 2 MiB around an address for {@link #page}. */
@@ -116,7 +123,7 @@ final class GuestTables {
     /** Returns address and rights of one of the selected pages, or 0 if it is not usable. */
     long page(int index) {
         if (table != 0) {
-            return leaf(HOST.getLong(table + 8L * index));
+            return leaf(entry(table - host, index));
         }
         return large == 0 ? 0 : large + (long) index * StubLayout.PAGE;
     }

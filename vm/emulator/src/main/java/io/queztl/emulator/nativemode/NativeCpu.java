@@ -162,8 +162,8 @@ public final class NativeCpu implements AutoCloseable {
         if (stage.dirtyLogging() || stage.hasAbsentPages()) {
             return false;
         }
-        if (!ram.live()
-                && (always || missedNanos > (c.shared.memory.bootBytes() >> 20) * MIB_NANOS)) {
+        // Pages of other nodes arrive even while the VM is paused for settling.
+if (!ram.live() && c.remote == null && (always || missedNanos > (c.shared.memory.bootBytes() >> 20) * MIB_NANOS)) {
             ram.requestSettling();
         }
         return ram.live();
@@ -184,7 +184,7 @@ public final class NativeCpu implements AutoCloseable {
         }
         try {
             ShadowSpace space = all.current();
-            if (prepare(space)) {
+            if (prepare(space) && !space.isOutdated()) {
                 stretch(space, all.sandbox.stub);
             }
         } catch (SandboxException e) {
@@ -403,7 +403,15 @@ public final class NativeCpu implements AutoCloseable {
         }
     }
 
-    // ---- processes
+    /** Another node has claimed the page at an offset in RAM, or a copy of it. */
+public void losePage(long page) {
+if (spaces instanceof ShadowSpaces all) { all.losePage(page); } }
+
+/** Other nodes may have claimed any page. */
+public void loseAllPages() {
+if (spaces instanceof ShadowSpaces all) { all.loseAllPages(); } }
+
+// ---- processes
 
     /** Returns the CPU time of the living sandboxed processes; any thread may call. */
     public long sandboxNanos() {

@@ -1,5 +1,7 @@
 package io.queztl.emulator.nativemode;
 
+import java.util.function.LongPredicate;
+import io.queztl.emulator.mmu.RemotePages;
 import io.queztl.emulator.cpu.Cpu;
 import io.queztl.machine.memory.SecondStage;
 import java.util.ArrayList;
@@ -53,6 +55,10 @@ final class ShadowSpace {
     private static final int HOST_RIGHTS = HostAbi.READ | HostAbi.WRITE | HostAbi.EXECUTE;
 
     final SandboxProcess process;
+
+/** Null unless the VM has several nodes. */
+final @Nullable HeldPages held;
+
     private final GuestTables guest;
     private final SecondStage stage;
     private final SensitiveInstructions sensitive;
@@ -90,6 +96,7 @@ final class ShadowSpace {
         this.guest = guest;
         this.sensitive = sensitive;
         stage = c.shared.memory.secondStage();
+held = c.remote instanceof RemotePages remote ? new HeldPages(remote) : null;
         patched = new PatchedPages(c, process, sensitive, this::unmapCopy);
     }
 
@@ -100,6 +107,7 @@ final class ShadowSpace {
         tables.clear();
         flushed.clear();
         patched.clear();
+if (held != null) { held.clear(); }
         stale = false;
         hasNewCode = false;
         hasHugePage = false;
@@ -154,13 +162,24 @@ final class ShadowSpace {
         if (emptied) {
             dropEmptyTables();
         }
-        if (hasNewCode) {
+        if (held != null && held.hasLost()) { takeAgain(held.drainLost()); }
+if (hasNewCode) {
             protectCode();
         }
         return !hadPages || !tables.isEmpty();
     }
 
-    private void compare(ShadowTable t) {
+    /** Whether it must be synchronized again, because the vCPU has waited since. */
+boolean isOutdated() { return hasNewCode || held != null && held.hasLost(); }
+
+private void takeAgain(LongPredicate lost) {
+for (ShadowTable t : tables) {
+for (int index = 0; index < GuestTables.ENTRIES; index++) {
+long page = t.pages[index];
+if (page != 0 && lost.test(stage.ramPage(page & GuestTables.ADDRESS))) { update(t, index, page, HostAbi.READ); }
+}}}
+
+private void compare(ShadowTable t) {
         t.flushed = false;
         guest.seek(t.base);
         if (t.large != 0 && t.large == guest.large()) {
@@ -290,7 +309,7 @@ final class ShadowSpace {
         long physical = page & GuestTables.ADDRESS;
         long ramOffset = stage.ramPage(physical);
         long before = t.pages[index];
-        if (ramOffset < 0) {
+        if (ramOffset < 0 || held != null && !held.take(ramOffset, false, address)) {
             if (before != 0) {
                 process.unmap(address, StubLayout.PAGE);
                 forget(t, index);
@@ -305,9 +324,7 @@ final class ShadowSpace {
         } else if (((rights ^ t.rights[index]) & HOST_RIGHTS) != 0) {
             process.protect(address, rights & HOST_RIGHTS);
         }
-        if ((rights & HostAbi.WRITE) != 0) {
-            noteWritable(physical);
-        }
+        
         t.count += before == 0 ? 1 : 0;
         t.pages[index] = page;
         t.rights[index] = (byte) rights;
@@ -317,7 +334,9 @@ final class ShadowSpace {
     private int rights(long address, long page, long ramOffset, int access) {
         boolean writes =
                 (page & GuestTables.WRITABLE) != 0
-                        && !stage.writeIsSlow(page & GuestTables.ADDRESS);
+                        && !stage.writeIsSlow(page & GuestTables.ADDRESS) && (held == null || held.take(ramOffset, true, address));
+if (writes) { noteWritable(page & GuestTables.ADDRESS); // before the search below can wait
+}
         int rights = writes ? HostAbi.READ | HostAbi.WRITE : HostAbi.READ;
         if ((page & GuestTables.NO_EXECUTE) != 0) {
             return rights;

@@ -124,7 +124,13 @@ final class ShadowSpaces implements AutoCloseable {
         }
     }
 
-    @Override
+    void losePage(long page) {
+for (int n = 0; n < count; n++) { if (spaces[n].held instanceof HeldPages held) { held.lose(page); } } }
+
+void loseAllPages() {
+for (int n = 0; n < count; n++) { if (spaces[n].held instanceof HeldPages held) { held.loseAll(); } } }
+
+@Override
     public void close() {
         sandbox.close();
     }
