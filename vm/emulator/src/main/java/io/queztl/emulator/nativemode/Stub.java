@@ -164,8 +164,8 @@ final class Stub {
     private void zygote(int child) {
         checked(HostAbi.PRCTL, PR_SET_PDEATHSIG, HostAbi.SIGKILL);
         checked(HostAbi.PRCTL, PR_SET_DUMPABLE, 0);
-        // A host that shuts down sends every process SIGTERM, and the guest still has to run then.
-        checked(HostAbi.SIGPROCMASK, HostAbi.SIG_SETMASK, BASE + SIGNAL_MASK, 0, Long.BYTES);
+        // All signals stay blocked. A mapper has no stack for the SIGPROF of its process, and a host
+// that shuts down sends every process SIGTERM while the guest still has to run.
         calls.call(HostAbi.PRCTL, PR_SET_NAME, BASE + NAME);
         calls.copy(RDI, RAM_REGISTER);
         checked(HostAbi.DUP2, LOADED, StubLayout.RAM_FILE);
