@@ -211,7 +211,7 @@ public final class SoftwareAccelerator implements Accelerator {
             sight.add(cpu);
             Reset.powerOn(cpu);
             // A sandboxed process would keep copies of code that a host device has overwritten.
-boolean sandboxed = !shared.unseenWrites;
+            boolean sandboxed = !shared.unseenWrites;
             SoftwareVcpu vcpu = new SoftwareVcpu(cpu, sandboxed ? nativeMode() : NativeMode.OFF);
             if (check != Check.NONE) {
                 vcpu.interpreter().check(check == Check.ALL);

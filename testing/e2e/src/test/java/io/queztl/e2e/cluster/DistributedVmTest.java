@@ -61,6 +61,12 @@ class DistributedVmTest extends ClusterFixture {
                                         + "; cat /sys/devices/system/node/node*/cpulist; taskset -c 3 seq 50000 | taskset -c 0 md5sum; "
                                         + TROUBLE))
                 .isEqualTo("0\n1\n2\n3\n0-1\n2-3\nc1d4ba52c72ac7bcc71ff2d6c083e684  -\n");
+        // The program's pages follow it from node to node.
+        assertThat(
+                        sh(
+                                "big",
+                                "awk 'BEGIN { for (i = 0; i < 1000000; i++) a[i % 999] += 2; for (k in a) s += a[k]; print s }' & for cpu in 3 0 2 1 3; do taskset -pc $cpu $! >/dev/null 2>&1; sleep 0.3; done; wait"))
+                .isEqualTo("2000000\n");
         sh(
                 "big",
                 "taskset -c 0 sh -c 'while sleep 0.1; do taskset -c 3 true; done' >/dev/null 2>&1 &");

@@ -1,6 +1,5 @@
 package io.queztl.e2e.cpu;
 
-import org.junit.jupiter.params.provider.ValueSource;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.e2e.cluster.TestCluster;
@@ -17,6 +16,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * The memory model and locked instructions as a guest with several vCPUs sees them: {@code
@@ -47,12 +47,13 @@ class LitmusTest {
 
     /** Frames are delayed at random, which reorders the connections, and the clocks are skewed. */
     @ParameterizedTest
-@ValueSource(strings = {"off", "always"})
-void acrossNodes_seesNothingThatTsoForbids(String nativeMode) throws Exception {
+    @ValueSource(strings = {"off", "always"})
+    void acrossNodes_seesNothingThatTsoForbids(String nativeMode) throws Exception {
         Map<String, String> faults =
                 Map.of(
                         "QUEZTL_JAVA_OPTIONS",
-                        "-Dqueztl.dsm.jitterMicros=200 -Dqueztl.dsm.skewPercent=5 -Dqueztl.cpu.native=" + nativeMode);
+                        "-Dqueztl.dsm.jitterMicros=200 -Dqueztl.dsm.skewPercent=5 -Dqueztl.cpu.native="
+                                + nativeMode);
         try (TestCluster cluster = TestCluster.start(VCPUS, faults)) {
             List<String> options =
                     List.of(
@@ -62,7 +63,8 @@ void acrossNodes_seesNothingThatTsoForbids(String nativeMode) throws Exception {
                             "tcp",
                             "--append",
                             "quiet litmus_divisor=200");
-            check("nodes-" + nativeMode,
+            check(
+                    "nodes-" + nativeMode,
                     options,
                     line -> {
                         // The launcher of a demo node needs the cluster's folders.

@@ -1,7 +1,7 @@
 package io.queztl.emulator.mmu;
 
-import io.queztl.emulator.nativemode.NativeCpu;
 import io.queztl.emulator.cpu.Cpu;
+import io.queztl.emulator.nativemode.NativeCpu;
 import io.queztl.machine.node.OtherNodes;
 import io.queztl.machine.node.PageAccess;
 import io.queztl.machine.node.TlbOwner;
@@ -40,10 +40,11 @@ public final class RemotePages implements TlbOwner {
     }
 
     /** Like {@link #need}, but returns false instead of waiting for another node. */
-public boolean takeIfPresent(long page, boolean write, long linear) {
-return pages.take(page, write, linear); }
+    public boolean takeIfPresent(long page, boolean write, long linear) {
+        return pages.take(page, write, linear);
+    }
 
-void insist(int attempt) {
+    void insist(int attempt) {
         pages.insist(attempt);
     }
 
@@ -73,7 +74,9 @@ void insist(int attempt) {
     public void drop(long page, long linear, boolean writesOnly) {
         // Translated code may hold the result of a lookup for the next instructions.
         c.mem.fetchGeneration++;
-if (c.nativeCpu instanceof NativeCpu natively) { natively.losePage(page); }
+        if (c.nativeCpu instanceof NativeCpu natively) {
+            natively.losePage(page);
+        }
         if (linear == PageAccess.ANY_ADDRESS) {
             c.mem.now.flushData(page, writesOnly);
         } else {
@@ -84,6 +87,8 @@ if (c.nativeCpu instanceof NativeCpu natively) { natively.losePage(page); }
     @Override
     public void dropAll() {
         c.mem.flushAll();
-if (c.nativeCpu instanceof NativeCpu natively) { natively.loseAllPages(); }
+        if (c.nativeCpu instanceof NativeCpu natively) {
+            natively.loseAllPages();
+        }
     }
 }

@@ -1,13 +1,13 @@
 package io.queztl.emulator.nativemode;
 
-import io.queztl.machine.node.PageAccess;
-import io.queztl.emulator.mmu.RemotePages;
 import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.cpu.Flags;
 import io.queztl.emulator.cpu.GuestException;
+import io.queztl.emulator.mmu.RemotePages;
 import io.queztl.emulator.ops.DebugRegisters;
 import io.queztl.emulator.ops.FarTransfer;
 import io.queztl.emulator.ops.SegmentLoad;
+import io.queztl.machine.node.PageAccess;
 
 /**
  * Turns the signal that has ended a stretch into the vCPU's state before the instruction that has
@@ -98,10 +98,14 @@ final class Exits {
 
     private static int byteBefore(Cpu c) {
         long physical = c.mem.probe(c.rip - 1);
-        if (!c.shared.memory.isRam(physical, 1)) { return INT3; }
-long offset = c.mem.ramOffset(physical);
-if (c.remote instanceof RemotePages remote) { remote.need(offset & -StubLayout.PAGE, false, PageAccess.NO_ADDRESS); }
-return (int) c.mem.ramLoad(offset, 1);
+        if (!c.shared.memory.isRam(physical, 1)) {
+            return INT3;
+        }
+        long offset = c.mem.ramOffset(physical);
+        if (c.remote instanceof RemotePages remote) {
+            remote.need(offset & -StubLayout.PAGE, false, PageAccess.NO_ADDRESS);
+        }
+        return (int) c.mem.ramLoad(offset, 1);
     }
 
     /** Repeats with the guest's descriptors what guest code has loaded from the host's. */

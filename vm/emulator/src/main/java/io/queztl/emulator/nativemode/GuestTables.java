@@ -1,11 +1,11 @@
 package io.queztl.emulator.nativemode;
 
-import io.queztl.machine.node.PageAccess;
-import io.queztl.emulator.mmu.RemotePages;
 import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.mmu.RawMemory;
+import io.queztl.emulator.mmu.RemotePages;
 import io.queztl.machine.cpu.CpuModel;
 import io.queztl.machine.memory.SecondStage;
+import io.queztl.machine.node.PageAccess;
 
 /**
  * Reads the guest's 4-level page tables for what user mode may do without any side effect (SDM
@@ -55,11 +55,15 @@ final class GuestTables {
 
     private long read(long entryAbove, long linear, int shift) {
         long page = stage.ramPage(entryAbove & ADDRESS);
-        return page < 0 ? 0 : entry(page, (int) (linear >>> shift) & ENTRIES - 1); }
+        return page < 0 ? 0 : entry(page, (int) (linear >>> shift) & ENTRIES - 1);
+    }
 
-private long entry(long page, int index) {
-if (c.remote instanceof RemotePages remote) { remote.need(page, false, PageAccess.NO_ADDRESS); }
-return HOST.getLong(host + page + 8L * index); }
+    private long entry(long page, int index) {
+        if (c.remote instanceof RemotePages remote) {
+            remote.need(page, false, PageAccess.NO_ADDRESS);
+        }
+        return HOST.getLong(host + page + 8L * index);
+    }
 
     /** Whether the guest has mapped anything in the GiB that holds an address. */
     boolean usesGib(long linear) {
@@ -70,8 +74,11 @@ return HOST.getLong(host + page + 8L * index); }
     /** Whether an address space has nothing where Linux puts the stack: its process has exited. */
     boolean isDismantled(long root) {
         // This is only a hint, so an outdated copy of another node's page will do.
-long page = stage.ramPage(root);
-return page < 0 || (HOST.getLong(host + page + (StubLayout.END >>> TOP_SHIFT & ENTRIES - 1) * 8) & PRESENT) == 0;
+        long page = stage.ramPage(root);
+        return page < 0
+                || (HOST.getLong(host + page + (StubLayout.END >>> TOP_SHIFT & ENTRIES - 1) * 8)
+                                & PRESENT)
+                        == 0;
     }
 
     /** Selects the 2 MiB around an address for {@link #page}. */

@@ -5,8 +5,8 @@ import java.util.BitSet;
 import java.util.function.LongPredicate;
 
 /**
- * The pages of a distributed VM that one sandboxed process may have mapped, by their offsets in RAM.
- * A page leaves the node only between two stretches, so it may stay mapped until the next one.
+ * The pages of a distributed VM that one sandboxed process may have mapped, by their offsets in
+ * RAM. A page leaves the node only between two stretches, so it may stay mapped until the next one.
  */
 final class HeldPages {
     /** Pages that are so many apart share a bit; that only causes needless checks. */

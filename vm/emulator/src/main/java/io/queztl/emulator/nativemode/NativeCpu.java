@@ -163,7 +163,9 @@ public final class NativeCpu implements AutoCloseable {
             return false;
         }
         // Pages of other nodes arrive even while the VM is paused for settling.
-if (!ram.live() && c.remote == null && (always || missedNanos > (c.shared.memory.bootBytes() >> 20) * MIB_NANOS)) {
+        if (!ram.live()
+                && c.remote == null
+                && (always || missedNanos > (c.shared.memory.bootBytes() >> 20) * MIB_NANOS)) {
             ram.requestSettling();
         }
         return ram.live();
@@ -404,14 +406,20 @@ if (!ram.live() && c.remote == null && (always || missedNanos > (c.shared.memory
     }
 
     /** Another node has claimed the page at an offset in RAM, or a copy of it. */
-public void losePage(long page) {
-if (spaces instanceof ShadowSpaces all) { all.losePage(page); } }
+    public void losePage(long page) {
+        if (spaces instanceof ShadowSpaces all) {
+            all.losePage(page);
+        }
+    }
 
-/** Other nodes may have claimed any page. */
-public void loseAllPages() {
-if (spaces instanceof ShadowSpaces all) { all.loseAllPages(); } }
+    /** Other nodes may have claimed any page. */
+    public void loseAllPages() {
+        if (spaces instanceof ShadowSpaces all) {
+            all.loseAllPages();
+        }
+    }
 
-// ---- processes
+    // ---- processes
 
     /** Returns the CPU time of the living sandboxed processes; any thread may call. */
     public long sandboxNanos() {

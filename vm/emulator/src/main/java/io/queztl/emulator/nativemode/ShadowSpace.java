@@ -1,12 +1,12 @@
 package io.queztl.emulator.nativemode;
 
-import java.util.function.LongPredicate;
-import io.queztl.emulator.mmu.RemotePages;
 import io.queztl.emulator.cpu.Cpu;
+import io.queztl.emulator.mmu.RemotePages;
 import io.queztl.machine.memory.SecondStage;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -56,8 +56,8 @@ final class ShadowSpace {
 
     final SandboxProcess process;
 
-/** Null unless the VM has several nodes. */
-final @Nullable HeldPages held;
+    /** Null unless the VM has several nodes. */
+    final @Nullable HeldPages held;
 
     private final GuestTables guest;
     private final SecondStage stage;
@@ -96,7 +96,7 @@ final @Nullable HeldPages held;
         this.guest = guest;
         this.sensitive = sensitive;
         stage = c.shared.memory.secondStage();
-held = c.remote instanceof RemotePages remote ? new HeldPages(remote) : null;
+        held = c.remote instanceof RemotePages remote ? new HeldPages(remote) : null;
         patched = new PatchedPages(c, process, sensitive, this::unmapCopy);
     }
 
@@ -107,7 +107,9 @@ held = c.remote instanceof RemotePages remote ? new HeldPages(remote) : null;
         tables.clear();
         flushed.clear();
         patched.clear();
-if (held != null) { held.clear(); }
+        if (held != null) {
+            held.clear();
+        }
         stale = false;
         hasNewCode = false;
         hasHugePage = false;
@@ -162,24 +164,32 @@ if (held != null) { held.clear(); }
         if (emptied) {
             dropEmptyTables();
         }
-        if (held != null && held.hasLost()) { takeAgain(held.drainLost()); }
-if (hasNewCode) {
+        if (held != null && held.hasLost()) {
+            takeAgain(held.drainLost());
+        }
+        if (hasNewCode) {
             protectCode();
         }
         return !hadPages || !tables.isEmpty();
     }
 
     /** Whether it must be synchronized again, because the vCPU has waited since. */
-boolean isOutdated() { return hasNewCode || held != null && held.hasLost(); }
+    boolean isOutdated() {
+        return hasNewCode || held != null && held.hasLost();
+    }
 
-private void takeAgain(LongPredicate lost) {
-for (ShadowTable t : tables) {
-for (int index = 0; index < GuestTables.ENTRIES; index++) {
-long page = t.pages[index];
-if (page != 0 && lost.test(stage.ramPage(page & GuestTables.ADDRESS))) { update(t, index, page, HostAbi.READ); }
-}}}
+    private void takeAgain(LongPredicate lost) {
+        for (ShadowTable t : tables) {
+            for (int index = 0; index < GuestTables.ENTRIES; index++) {
+                long page = t.pages[index];
+                if (page != 0 && lost.test(stage.ramPage(page & GuestTables.ADDRESS))) {
+                    update(t, index, page, HostAbi.READ);
+                }
+            }
+        }
+    }
 
-private void compare(ShadowTable t) {
+    private void compare(ShadowTable t) {
         t.flushed = false;
         guest.seek(t.base);
         if (t.large != 0 && t.large == guest.large()) {
@@ -324,7 +334,7 @@ private void compare(ShadowTable t) {
         } else if (((rights ^ t.rights[index]) & HOST_RIGHTS) != 0) {
             process.protect(address, rights & HOST_RIGHTS);
         }
-        
+
         t.count += before == 0 ? 1 : 0;
         t.pages[index] = page;
         t.rights[index] = (byte) rights;
@@ -334,9 +344,11 @@ private void compare(ShadowTable t) {
     private int rights(long address, long page, long ramOffset, int access) {
         boolean writes =
                 (page & GuestTables.WRITABLE) != 0
-                        && !stage.writeIsSlow(page & GuestTables.ADDRESS) && (held == null || held.take(ramOffset, true, address));
-if (writes) { noteWritable(page & GuestTables.ADDRESS); // before the search below can wait
-}
+                        && !stage.writeIsSlow(page & GuestTables.ADDRESS)
+                        && (held == null || held.take(ramOffset, true, address));
+        if (writes) {
+            noteWritable(page & GuestTables.ADDRESS); // before the search below can wait
+        }
         int rights = writes ? HostAbi.READ | HostAbi.WRITE : HostAbi.READ;
         if ((page & GuestTables.NO_EXECUTE) != 0) {
             return rights;

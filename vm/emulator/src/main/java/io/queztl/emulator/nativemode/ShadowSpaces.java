@@ -125,12 +125,22 @@ final class ShadowSpaces implements AutoCloseable {
     }
 
     void losePage(long page) {
-for (int n = 0; n < count; n++) { if (spaces[n].held instanceof HeldPages held) { held.lose(page); } } }
+        for (int n = 0; n < count; n++) {
+            if (spaces[n].held instanceof HeldPages held) {
+                held.lose(page);
+            }
+        }
+    }
 
-void loseAllPages() {
-for (int n = 0; n < count; n++) { if (spaces[n].held instanceof HeldPages held) { held.loseAll(); } } }
+    void loseAllPages() {
+        for (int n = 0; n < count; n++) {
+            if (spaces[n].held instanceof HeldPages held) {
+                held.loseAll();
+            }
+        }
+    }
 
-@Override
+    @Override
     public void close() {
         sandbox.close();
     }

@@ -164,8 +164,9 @@ final class Stub {
     private void zygote(int child) {
         checked(HostAbi.PRCTL, PR_SET_PDEATHSIG, HostAbi.SIGKILL);
         checked(HostAbi.PRCTL, PR_SET_DUMPABLE, 0);
-        // All signals stay blocked. A mapper has no stack for the SIGPROF of its process, and a host
-// that shuts down sends every process SIGTERM while the guest still has to run.
+        // All signals stay blocked. A mapper has no stack for the SIGPROF of its process, and a
+        // host
+        // that shuts down sends every process SIGTERM while the guest still has to run.
         calls.call(HostAbi.PRCTL, PR_SET_NAME, BASE + NAME);
         calls.copy(RDI, RAM_REGISTER);
         checked(HostAbi.DUP2, LOADED, StubLayout.RAM_FILE);

@@ -131,18 +131,21 @@ class SandboxTest {
 
     /** As when the vCPU's thread is preempted between its check of attention and its reply. */
     @Test
-void timeSliceThatEndsInTheMapper_harmsNothing() throws Exception {
-try (Guest guest = new Guest()) {
-long tenSlices = guest.sandbox.cpuNanos() + 200_000_000;
-while (guest.sandbox.cpuNanos() < tenSlices) {
-for (int page = 1; page <= 100; page++) { guest.process.map(CODE + (long) page * StubLayout.PAGE, 0, HostAbi.READ); }
-assertThat(guest.process.carryOutOrders()).isTrue();
-}
-guest.startCounting();
-assertThat(guest.count()).isPositive();
-}}
+    void timeSliceThatEndsInTheMapper_harmsNothing() throws Exception {
+        try (Guest guest = new Guest()) {
+            long tenSlices = guest.sandbox.cpuNanos() + 200_000_000;
+            while (guest.sandbox.cpuNanos() < tenSlices) {
+                for (int page = 1; page <= 100; page++) {
+                    guest.process.map(CODE + (long) page * StubLayout.PAGE, 0, HostAbi.READ);
+                }
+                assertThat(guest.process.carryOutOrders()).isTrue();
+            }
+            guest.startCounting();
+            assertThat(guest.count()).isPositive();
+        }
+    }
 
-@Test
+    @Test
     void kickBeforeTheReply_endsTheStretchBeforeItsFirstInstruction() throws Exception {
         try (Guest guest = new Guest()) {
             guest.kick();
