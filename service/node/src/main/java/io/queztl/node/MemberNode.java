@@ -42,7 +42,7 @@ final class MemberNode extends RoutingNode {
 
     /** Returns the node of a member, or {@code local} if it has just left its cluster. */
     static Node of(LocalNode local) {
-        MemberFile member = MemberFile.read(local.home());
+        MemberFile member = MemberFile.withoutKey(local.home());
         return member == null
                 ? local
                 : new MemberNode(

@@ -1,5 +1,9 @@
 package io.queztl.docker.testcontainers;
 
+import io.queztl.linux.PendingConnections;
+import java.util.function.IntSupplier;
+import java.util.Set;
+import java.util.LinkedHashSet;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.process.ServiceLoop;
@@ -35,18 +39,26 @@ final class Reaper implements BuiltinContainer {
     private static final long AGAIN_SECONDS = 10;
     private static final int MAX_LINE = 1 << 16;
 
+/** Limits for the clients that have not named this container's session. */
+private static final int MAX_STRANGERS = 256, MAX_FOREIGN_FILTERS = 256;
+
     /** The minimum length of a session id; Testcontainers for Node.js has the shortest. */
     private static final int LONG = 12;
 
     private final Containers containers;
     private final String name;
+private final PendingConnections strangers = new PendingConnections(MAX_STRANGERS);
 
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();
     // guarded by the lock
-    private final List<Map<String, String>> filters = new ArrayList<>();
-    private int clients;
-    private boolean seen;
+    private final Set<Map<String, String>> ownFilters = new LinkedHashSet<>();
+private final Set<Map<String, String>> foreignFilters = new LinkedHashSet<>();
+
+/** The connections that have named this container's session, and those that have named another. */
+private int owners, others;
+
+private boolean hasOwner;
     private boolean closed;
     private @Nullable ServerSocket listener;
 
@@ -75,7 +87,7 @@ final class Reaper implements BuiltinContainer {
             if (listener != null) {
                 return;
             }
-            ServerSocket open = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
+            ServerSocket open = new ServerSocket(0, 2 * MAX_STRANGERS, InetAddress.getLoopbackAddress());
             listener = open;
             Thread.ofVirtual().name("queztl-reaper").start(() -> accept(open));
             Thread.ofVirtual().name("queztl-reaper-end").start(this::await);
@@ -90,7 +102,7 @@ final class Reaper implements BuiltinContainer {
                 () -> {
                     try {
                         Socket client = open.accept();
-                        count(1);
+                        strangers.add(client);
                         Thread.ofVirtual().name("queztl-reaper-client").start(() -> serve(client));
                         return true;
                     } catch (IOException e) {
@@ -102,16 +114,26 @@ final class Reaper implements BuiltinContainer {
                 });
     }
 
-    private void count(int more) {
-        lock.lock();
-        try {
-            clients += more;
-            seen = true;
-            changed.signalAll();
-        } finally {
-            lock.unlock();
-        }
-    }
+    private void count(Role role, int more) {
+lock.lock();
+try {
+owners += role == Role.OWNER ? more : 0;
+others += role == Role.OTHER ? more : 0;
+hasOwner |= role == Role.OWNER;
+changed.signalAll();
+} finally { lock.unlock(); } }
+
+/** What a client has named: no session, another one, or this container's. */
+private enum Role { UNKNOWN, OTHER, OWNER }
+
+/** Returns false if other sessions have too many filters. */
+private boolean add(Map<String, String> labels, Role role) {
+lock.lock();
+try {
+Set<Map<String, String>> filters = role == Role.OWNER ? ownFilters : foreignFilters;
+if (role == Role.OWNER || filters.size() < MAX_FOREIGN_FILTERS) { filters.add(labels); }
+return filters.contains(labels);
+} finally { lock.unlock(); } }
 
     /**
      * Reads label filters in URL query syntax, one per line, and acknowledges each. Other users of
@@ -119,37 +141,38 @@ final class Reaper implements BuiltinContainer {
      * the client has named this container's; after that any filter is accepted, such as a Compose
      * project.
      */
-    private void serve(Socket client) {
+    private void serve(Socket client) { Role role = Role.UNKNOWN;
         try (client;
                 BufferedReader in =
                         new BufferedReader(
                                 new InputStreamReader(
                                         client.getInputStream(), StandardCharsets.UTF_8))) {
-            boolean owner = false;
+            
             for (String line = line(in); line != null; line = line(in)) {
                 Map<String, String> labels = labels(line);
                 if (labels == null) {
                     return;
                 }
                 String session = BuiltinContainers.session(labels);
-                if (!owner && session.length() < LONG) {
+                if (role != Role.OWNER && session.length() < LONG) {
                     return;
                 }
-                owner |= name.endsWith("-" + session) || name.endsWith("_" + session);
-                lock.lock();
-                try {
-                    filters.add(labels);
-                } finally {
-                    lock.unlock();
-                }
+                if (role != Role.OWNER) {
+Role next = isOwn(session) ? Role.OWNER : Role.OTHER;
+count(next, 1);
+count(role, -1);
+role = next;
+}
+if (role == Role.OWNER) { strangers.remove(client); }
+if (!add(labels, role)) { return; }
                 client.getOutputStream().write("ACK\n".getBytes(StandardCharsets.US_ASCII));
             }
         } catch (IOException e) {
             // Counts as a disconnect: the test may have been killed.
         } finally {
-            count(-1);
-        }
-    }
+            strangers.remove(client); count(role, -1); } }
+
+private boolean isOwn(String session) { return name.endsWith("-" + session) || name.endsWith("_" + session); }
 
     /** The next line, truncated just past the maximum length; null at the end of the stream. */
     private static @Nullable String line(BufferedReader in) throws IOException {
@@ -188,38 +211,41 @@ final class Reaper implements BuiltinContainer {
         return labels;
     }
 
-    private void await() {
-        try {
-            lock.lock();
-            try {
-                long left = TimeUnit.SECONDS.toNanos(FIRST_SECONDS);
-                while (!closed && left > 0) {
-                    if (clients > 0) {
-                        changed.await();
-                        left = TimeUnit.SECONDS.toNanos(seen ? AGAIN_SECONDS : FIRST_SECONDS);
-                    } else {
-                        left = changed.awaitNanos(left);
-                    }
-                }
-                if (closed) {
-                    return;
-                }
-            } finally {
-                lock.unlock();
-            }
-            reap();
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        } finally {
-            close();
-        }
-    }
+    /** Clients of other sessions, which any user can claim to be, postpone only their own clean-up. */
+private void await() {
+try {
+if (awaitNone(() -> hasOwner ? owners : others, FIRST_SECONDS)) {
+do {
+reap();
+} while (isInUse() && awaitNone(() -> owners + others, AGAIN_SECONDS));
+}
+} catch (InterruptedException e) { Thread.currentThread().interrupt(); } finally { close(); } }
+
+/** Waits until there have been no such clients for a while; returns false if this was closed. */
+private boolean awaitNone(IntSupplier clients, long seconds) throws InterruptedException {
+lock.lock();
+try {
+long left = TimeUnit.SECONDS.toNanos(seconds);
+while (!closed && left > 0) {
+if (clients.getAsInt() > 0) {
+changed.await();
+left = TimeUnit.SECONDS.toNanos(AGAIN_SECONDS);
+} else {
+left = changed.awaitNanos(left);
+if (!ownFilters.isEmpty()) { left = Math.min(left, TimeUnit.SECONDS.toNanos(AGAIN_SECONDS)); }
+} }
+return !closed;
+} finally { lock.unlock(); } }
+
+private boolean isInUse() {
+lock.lock();
+try { return !foreignFilters.isEmpty(); } finally { lock.unlock(); } }
 
     private void reap() throws InterruptedException {
         List<Map<String, String>> all;
         lock.lock();
         try {
-            all = List.copyOf(filters);
+            all = new ArrayList<>(ownFilters); ownFilters.clear(); if (others == 0) { all.addAll(foreignFilters); foreignFilters.clear(); }
         } finally {
             lock.unlock();
         }

@@ -1,5 +1,8 @@
 package io.queztl.docker.testcontainers;
 
+import java.util.List;
+import java.util.ArrayList;
+import java.util.Arrays;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.docker.TestEngine;
@@ -71,4 +74,20 @@ class ReaperTest {
         assertThat(taken(SESSION + OWN, "")).isEqualTo(1);
         assertThat(taken(SESSION + OWN, "&")).isEqualTo(1);
     }
+
+@Test void otherSessions_haveALimitedNumberOfFilters() throws IOException {
+String[] lines = new String[257];
+Arrays.setAll(lines, i -> SESSION + "fedcba9876543210" + i);
+assertThat(taken(lines)).isEqualTo(256);
+assertThat(taken(SESSION + OWN, PROJECT)).isEqualTo(2);
+}
+
+@Test void silentConnections_yieldToNewOnes() throws IOException {
+List<Socket> silent = new ArrayList<>();
+try {
+while (silent.size() < 256) { silent.add(new Socket(InetAddress.getLoopbackAddress(), reaper.port())); }
+assertThat(taken(SESSION + OWN)).isOne();
+assertThat(silent.getFirst().getInputStream().read()).isEqualTo(-1);
+} finally { for (Socket each : silent) { each.close(); } }
+}
 }

@@ -1,5 +1,6 @@
 package io.queztl.cluster.gpu;
 
+import io.queztl.cluster.member.LendingSocket;
 import io.queztl.api.cluster.GpuLending;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.base.process.QueztlProgram;
@@ -16,13 +17,14 @@ public final class GpuPart implements ClusterPart, GpuLending {
 
     private final Cluster cluster;
     private final LentProcesses processes;
+private final LendingSocket socket;
 
     /** Adds the service. */
-    @SuppressWarnings("this-escape") // the last statement
+    @SuppressWarnings("this-escape") // the last statements
     public GpuPart(Cluster cluster) {
         this.cluster = cluster;
         processes = new LentProcesses(cluster, "its GPU");
-        cluster.peerServer().add(GpuLending.class, this);
+        cluster.peerServer().add(GpuLending.class, this); socket = new LendingSocket(cluster, SOCKET, GpuLending.class, this);
     }
 
     @Override
@@ -51,7 +53,7 @@ public final class GpuPart implements ClusterPart, GpuLending {
     public void reconcile(ClusterState state) {}
 
     @Override
-    public void close() {
+    public void close() { socket.close();
         cluster.peerServer().remove(GpuLending.class);
     }
 }

@@ -1,5 +1,6 @@
 package io.queztl.cluster.nodes;
 
+import io.queztl.cluster.member.LendingSocket;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.cluster.NodeLending;
 import io.queztl.base.CommandException;
@@ -26,15 +27,16 @@ import java.util.concurrent.Future;
 public final class NodesPart implements ClusterPart, NodeLending {
     private final Cluster cluster;
     private final LentProcesses processes;
+private final LendingSocket socket;
 
     private record Candidate(String name, long freeBytes) {}
 
     /** Adds the service. */
-    @SuppressWarnings("this-escape") // the last statement
+    @SuppressWarnings("this-escape") // the last statements
     public NodesPart(Cluster cluster) {
         this.cluster = cluster;
         processes = new LentProcesses(cluster, "its CPUs and memory");
-        cluster.peerServer().add(NodeLending.class, this);
+        cluster.peerServer().add(NodeLending.class, this); socket = new LendingSocket(cluster, SOCKET, NodeLending.class, this);
     }
 
     @Override
@@ -111,7 +113,7 @@ public final class NodesPart implements ClusterPart, NodeLending {
     public void reconcile(ClusterState state) {}
 
     @Override
-    public void close() {
+    public void close() { socket.close();
         cluster.peerServer().remove(NodeLending.class);
     }
 }

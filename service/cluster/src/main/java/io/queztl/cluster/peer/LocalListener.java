@@ -33,7 +33,10 @@ public final class LocalListener implements AutoCloseable {
      * killed daemon.
      */
     public static LocalListener open(Home home, RpcServer server) throws IOException {
-        Path socket = DaemonClient.rpcSocket(home);
+        return open(DaemonClient.rpcSocket(home), server); }
+
+/** Listens on another socket of the daemon. */
+public static LocalListener open(Path socket, RpcServer server) throws IOException {
         Files.deleteIfExists(socket);
         ServerSocketChannel channel = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
         try {

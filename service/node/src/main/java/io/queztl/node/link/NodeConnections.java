@@ -1,5 +1,6 @@
 package io.queztl.node.link;
 
+import io.queztl.linux.PendingConnections;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.base.tls.Identity;
 import io.queztl.base.tls.MutualTls;
@@ -35,7 +36,7 @@ final class NodeConnections implements AutoCloseable {
     private final ProblemLog problems;
     private final MutualTls server;
     private final Map<String, Peer> peers = new ConcurrentHashMap<>();
-    private final Semaphore handshakes = new Semaphore(MAX_HANDSHAKES);
+    private final PendingConnections handshakes = new PendingConnections(MAX_HANDSHAKES);
     private volatile double timeScale = 1;
     private @Nullable NodeAddress address;
     private @Nullable ServerSocket listener;
@@ -163,11 +164,7 @@ final class NodeConnections implements AutoCloseable {
             while (!socket.isClosed()) {
                 try {
                     Socket tcp = socket.accept();
-                    if (handshakes.tryAcquire()) {
-                        Thread.ofPlatform().daemon().name("queztl-link-in").start(() -> serve(tcp));
-                    } else {
-                        tcp.close();
-                    }
+                    handshakes.add(tcp); Thread.ofPlatform().daemon().name("queztl-link-in").start(() -> serve(tcp));
                 } catch (IOException e) {
                     Thread.sleep(FIRST_RETRY_MILLIS); // closed, or out of file descriptors
                 }
@@ -184,7 +181,7 @@ final class NodeConnections implements AutoCloseable {
         } catch (IOException e) {
             return; // a stranger, or a new node that retries
         } finally {
-            handshakes.release();
+            handshakes.remove(tcp);
         }
         Peer peer = find(tls.peer());
         if (peer == null) {

@@ -1,5 +1,6 @@
 package io.queztl.node.migration;
 
+import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.cluster.DrainResult;
 import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.cluster.MigrationProgress;
@@ -153,9 +154,7 @@ public final class LocalMigrations implements MigrationService {
                                 source.revision(),
                                 ticket,
                                 loopback.host(),
-                                port,
-                                loopback,
-                                options,
+                                port, anchorPorts(), options,
                                 List.of()));
                 return id;
             } catch (CommandException e) {
@@ -253,4 +252,11 @@ public final class LocalMigrations implements MigrationService {
         }
         return daemon.get();
     }
+
+/** A member uses its node's address even within the node, since the next migration may leave it. */
+private ListenRange anchorPorts() {
+if (!(MemberFile.withoutKey(home) instanceof MemberFile member)) { return ListenRange.LOOPBACK; }
+NodeAddress address = member.address();
+return new ListenRange(address.host(), address.firstMigrationPort(), address.lastMigrationPort());
+}
 }

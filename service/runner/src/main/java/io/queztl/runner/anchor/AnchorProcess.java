@@ -33,18 +33,7 @@ public final class AnchorProcess {
         this.vmName = vmName;
     }
 
-    /**
-     * Returns where to listen. A member of a cluster uses its node's address even after a migration
-     * within the node, since the next one may go to another node.
-     */
-    ListenRange reachable(ListenRange requested) {
-        MemberFile member = requested.equals(ListenRange.LOOPBACK) ? MemberFile.read(home) : null;
-        if (member == null) {
-            return requested;
-        }
-        NodeAddress node = member.address();
-        return new ListenRange(node.host(), node.firstMigrationPort(), node.lastMigrationPort());
-    }
+    
 
     /** Starts to relay. The node lists the anchor when this returns. */
     void start(NetworkSource source, Duration linger) {

@@ -30,7 +30,7 @@ public final class NetworkSender implements SourceExtension {
     public NetworkSender(VirtualMachine vm, SendRequest request, AnchorProcess process) {
         this.process = process;
         linger = Duration.ofSeconds(request.options().lingerSeconds());
-        ListenRange range = process.reachable(request.anchor());
+        ListenRange range = request.anchor();
         AnchorSettings settings =
                 new AnchorSettings(
                         range.host(),

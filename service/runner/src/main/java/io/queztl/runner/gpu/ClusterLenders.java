@@ -22,7 +22,7 @@ public final class ClusterLenders implements Lenders {
 
     private final Home home;
     private final long memoryBytes;
-    private final MemberFile member;
+    
 
     /**
      * Prepares it for a VM's GPU.
@@ -30,18 +30,17 @@ public final class ClusterLenders implements Lenders {
      * @throws CommandException if the node is in no cluster
      */
     public ClusterLenders(Home home, GpuConfig gpu) {
-        MemberFile own = MemberFile.read(home);
-        if (own == null) {
+        if (!MemberFile.exists(home)) {
             throw MemberFile.notAMember();
         }
         this.home = home;
-        member = own;
+        
         memoryBytes = gpu.memoryBytes();
     }
 
     @Override
     public List<String> nodes() throws IOException {
-        try (RpcClient daemon = Lending.daemon(home, member)) {
+        try (RpcClient daemon = Lending.daemon(home, GpuLending.SOCKET)) {
             return daemon.proxy(GpuLending.class, TIMEOUT).lenders();
         } catch (CommandException e) {
             throw new IOException(e.getMessage(), e);
@@ -50,7 +49,7 @@ public final class ClusterLenders implements Lenders {
 
     @Override
     public Link connect(String node) throws IOException {
-        try (RpcClient daemon = Lending.daemon(home, member)) {
+        try (RpcClient daemon = Lending.daemon(home, GpuLending.SOCKET)) {
             GpuLending.Loan loan =
                     daemon.proxy(GpuLending.class, TIMEOUT).borrow(node, memoryBytes);
             TlsConnection tls =

@@ -1,5 +1,9 @@
 package io.queztl.runner.lending;
 
+import io.queztl.base.files.RuntimeFolder;
+import io.queztl.linux.ListenAddress;
+import java.nio.channels.SocketChannel;
+import java.net.UnixDomainSocketAddress;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.rpc.RpcClient;
 import io.queztl.api.rpc.RpcConnection;
@@ -24,13 +28,9 @@ public final class Lending {
     private Lending() {}
 
     /** Returns a client of this node's daemon, for a VM that borrows from other members. */
-    public static RpcClient daemon(Home home, MemberFile member) {
-        MutualTls tls = MutualTls.shared(Identity.decode(member.key()));
-        return new RpcClient(
-                home,
-                "this node's daemon",
-                limit -> RpcConnection.over(tls.connect(member.address().rpc(), limit)));
-    }
+    public static RpcClient daemon(Home home, String socket) {
+UnixDomainSocketAddress address = UnixDomainSocketAddress.of(RuntimeFolder.of(home).path().resolve(socket));
+return new RpcClient(home, "this node's daemon", _ -> RpcConnection.over(SocketChannel.open(address))); }
 
     /** Reads what the daemon has written to the standard input of a lent process. */
     public static <T> T terms(Class<T> type, InputStream in) throws IOException {
@@ -54,7 +54,7 @@ public final class Lending {
         // From the end, since migrations take the ports from the start.
         for (int port = node.lastMigrationPort(); ; port--) {
             try {
-                return new ServerSocket(port, 0, InetAddress.getByName(node.host()));
+                return new ServerSocket(port, 0, ListenAddress.of(node.host()));
             } catch (BindException e) {
                 if (port == node.firstMigrationPort()) {
                     throw e;

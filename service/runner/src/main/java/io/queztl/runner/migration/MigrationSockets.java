@@ -1,5 +1,7 @@
 package io.queztl.runner.migration;
 
+import io.queztl.linux.PendingConnections;
+import io.queztl.linux.ListenAddress;
 import io.queztl.api.cluster.MigrationTicket;
 import io.queztl.api.migration.ListenRange;
 import io.queztl.api.migration.SendRequest;
@@ -109,7 +111,7 @@ final class MigrationSockets {
         private final ServerSocket server;
         private final List<CompletableFuture<TlsConnection>> byRole =
                 List.of(new CompletableFuture<>(), new CompletableFuture<>());
-        private final List<Socket> handshakes = new ArrayList<>(); // guarded by itself
+        private final PendingConnections handshakes = new PendingConnections(MAX_HANDSHAKES);
 
         /**
          * Starts to listen.
@@ -126,7 +128,7 @@ final class MigrationSockets {
             String reason = "";
             for (int port = range.firstPort(); port <= range.lastPort(); port++) {
                 try {
-                    return new ServerSocket(port, 0, InetAddress.getByName(range.host()));
+                    return new ServerSocket(port, 0, ListenAddress.of(range.host()));
                 } catch (IOException e) {
                     reason = String.valueOf(e.getMessage());
                 }
@@ -146,12 +148,7 @@ final class MigrationSockets {
             try {
                 while (true) {
                     Socket tcp = server.accept();
-                    synchronized (handshakes) {
-                        if (handshakes.size() == MAX_HANDSHAKES) {
-                            handshakes.removeFirst().close();
-                        }
-                        handshakes.add(tcp);
-                    }
+                    handshakes.add(tcp);
                     Thread.ofPlatform()
                             .daemon()
                             .name("queztl-migration-handshake")
@@ -166,21 +163,17 @@ final class MigrationSockets {
             try {
                 TlsConnection connection = tls.accept(tcp, HANDSHAKE_TIMEOUT);
                 int role = connection.in().read();
-                forget(tcp);
+                handshakes.remove(tcp);
                 if (role < 0 || role >= byRole.size() || !byRole.get(role).complete(connection)) {
                     connection.close();
                 }
             } catch (IOException e) {
-                forget(tcp);
+                handshakes.remove(tcp);
                 DebugLog.ended(MigrationSockets.class, "a connection to a migration's target", e);
             }
         }
 
-        private void forget(Socket tcp) {
-            synchronized (handshakes) {
-                handshakes.remove(tcp);
-            }
-        }
+        
 
         /**
          * Waits for a connection of the source.

@@ -61,7 +61,7 @@ public final class ClusterNodes implements DistributedAccelerator.Connector {
      */
     public static Accelerator accelerator(
             Home home, VmSpec spec, Accelerator software, Consumer<String> progress) {
-        MemberFile member = MemberFile.read(home);
+        MemberFile member = MemberFile.withoutKey(home);
         if (member == null) {
             throw CommandException.usage(
                     spec.guest() instanceof Guest.Saved
@@ -134,7 +134,7 @@ public final class ClusterNodes implements DistributedAccelerator.Connector {
                         Objects.requireNonNullElse(spec.name(), "(unnamed)"),
                         spec.cpus() / spec.members(),
                         memory);
-        try (RpcClient daemon = Lending.daemon(home, member)) {
+        try (RpcClient daemon = Lending.daemon(home, NodeLending.SOCKET)) {
             return daemon.proxy(NodeLending.class, NodeConnection.PATIENCE)
                     .borrow(spec.members() - 1, share, key.encode());
         }

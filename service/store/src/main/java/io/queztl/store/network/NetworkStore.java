@@ -75,7 +75,7 @@ public final class NetworkStore {
 
     /** A member's network may become the cluster's, so members begin at different subnets. */
     private int searchStart() {
-        return MemberFile.read(home) instanceof MemberFile member
+        return MemberFile.withoutKey(home) instanceof MemberFile member
                 ? member.name().hashCode() * 37
                 : 0;
     }

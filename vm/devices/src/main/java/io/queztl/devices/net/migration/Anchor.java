@@ -1,5 +1,7 @@
 package io.queztl.devices.net.migration;
 
+import io.queztl.linux.PendingConnections;
+import io.queztl.linux.ListenAddress;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.InetAddress;
@@ -22,6 +24,7 @@ final class Anchor implements AutoCloseable {
     private final RelayTransport transport;
     private final List<AnchoredInterface> interfaces;
     private final Semaphore slots = new Semaphore(MAX_CONNECTIONS);
+private final PendingConnections handshakes = new PendingConnections(MAX_CONNECTIONS);
 
     /**
      * Listens on the first free port of the range.
@@ -43,13 +46,11 @@ final class Anchor implements AutoCloseable {
     }
 
     private static ServerSocket listen(AnchorSettings settings) throws IOException {
-        InetAddress host = InetAddress.getByName(settings.host());
-        // A node behind NAT does not have the address by which the others reach it.
-        boolean own = host.isLoopbackAddress() || NetworkInterface.getByInetAddress(host) != null;
+        InetAddress host = ListenAddress.of(settings.host());
         for (int port = settings.firstPort(); port <= settings.lastPort(); port++) {
             ServerSocket server = new ServerSocket();
             try {
-                server.bind(own ? new InetSocketAddress(host, port) : new InetSocketAddress(port));
+                server.bind(new InetSocketAddress(host, port));
                 return server;
             } catch (BindException e) {
                 server.close();
@@ -74,11 +75,7 @@ final class Anchor implements AutoCloseable {
     private void acceptOne() throws InterruptedException {
         try {
             Socket socket = server.accept();
-            if (slots.tryAcquire()) {
-                Thread.ofPlatform().daemon().name("queztl-relay-in").start(() -> serve(socket));
-            } else {
-                socket.close();
-            }
+            handshakes.add(socket); Thread.ofPlatform().daemon().name("queztl-relay-in").start(() -> serve(socket));
         } catch (IOException e) {
             Thread.sleep(ACCEPT_PAUSE_MILLIS); // closed, or out of file descriptors
         }
@@ -89,13 +86,11 @@ final class Anchor implements AutoCloseable {
             RelayConnection connection =
                     new RelayConnection(transport.accept(socket, address.key()));
             long index = connection.readHello();
-            if (index >= 0 && index < interfaces.size()) {
-                interfaces.get((int) index).serve(connection, index);
-            }
+            handshakes.remove(socket); if (index >= 0 && index < interfaces.size() && slots.tryAcquire()) { try { interfaces.get((int) index).serve(connection, index); } finally { slots.release(); } }
         } catch (IOException | InterruptedException e) {
             // A stranger, or a process that no longer runs the VM.
         } finally {
-            slots.release();
+            handshakes.remove(socket);
         }
     }
 
