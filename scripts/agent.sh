@@ -1,8 +1,9 @@
 #!/bin/sh
 # Builds, with gcc, the guest agent from service/guests/src/main/c, the pool client from
-# frontends/cli/src/main/client, and the guest's OpenCL driver from service/guests/src/main/opencl, which needs the
+# frontends/cli/src/main/client, the broker and its library from vm/linux/src/main/c,
+# and the guest's OpenCL driver from service/guests/src/main/opencl, which needs the
 # package opencl-c-headers. The binaries are checked in, so that Queztl itself needs no C compiler;
-# each embeds the checksum of its sources, which a test verifies. Given a folder as its argument,
+# './dev check' compares them with their sources. Given a folder as its argument,
 # the script writes them there instead.
 set -eu
 export LC_ALL=C
@@ -26,3 +27,10 @@ gcc -Os -Wall -Wextra -Wno-unused-parameter -Werror -shared -fPIC -nostdlib -U_F
     -fno-stack-protector -fcf-protection=none -s "-DSOURCE_HASH=\"$(checksum $driver)\"" \
     -Wl,--build-id=none,-Bsymbolic,--hash-style=both,-z,now,--version-script=$driver/exports \
     -o "${1:-service/guests/src/main/resources/io/queztl/guests/stock}/opencl.so" $driver/*.c -lgcc
+
+confine=${1:-vm/linux/src/main/resources/io/queztl/linux}
+build "$confine/broker" vm/linux/src/main/c/broker
+gcc -Os -Wall -Wextra -Wno-unused-parameter -Wno-missing-field-initializers -Werror -shared -fPIC \
+    -nostdlib -U_FORTIFY_SOURCE -fvisibility=hidden -fno-stack-protector -fcf-protection=none -s \
+    -Wl,--build-id=none,--hash-style=both,-z,now,-z,noseparate-code \
+    -o "$confine/confine.so" vm/linux/src/main/c/library/*.c

@@ -30,10 +30,11 @@ built=$(mktemp -d)
 trap 'rm -rf "$built"' EXIT
 scripts/agent.sh "$built"
 stock=service/guests/src/main/resources/io/queztl/guests/stock
-for binary in $stock/agent $stock/opencl.so frontends/cli/src/main/client/client; do
+linux=vm/linux/src/main/resources/io/queztl/linux
+for binary in $stock/agent $stock/opencl.so $linux/broker $linux/confine.so frontends/cli/src/main/client/client; do
     if ! cmp -s "$built/${binary##*/}" "$binary"; then
         echo "dev: $binary differs from a build of its sources; run scripts/agent.sh." >&2
         exit 1
     fi
 done
-echo "dev: the agent, the OpenCL driver and the pool client match their sources byte for byte."
+echo "dev: the agent, the OpenCL driver, the broker and the pool client match their sources byte for byte."

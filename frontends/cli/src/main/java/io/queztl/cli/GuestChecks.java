@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
+import io.queztl.base.process.ConfinementMode;
 import io.queztl.base.process.HostProgram;
 import io.queztl.cli.Doctor.Finding;
 import io.queztl.cli.Doctor.State;
@@ -18,6 +19,7 @@ import io.queztl.guests.debian.DebianImage;
 import io.queztl.guests.stock.Bundles;
 import io.queztl.guests.stock.LlvmPackages;
 import io.queztl.guests.stock.StockGuest;
+import io.queztl.linux.Broker;
 import io.queztl.linux.LinuxException;
 import io.queztl.linux.SandboxProbe;
 import java.io.IOException;
@@ -62,6 +64,7 @@ final class GuestChecks {
                         start("stock kernel", () -> StockGuest.locate(CacheFolder.of(home))),
                         start("run debian", checks::debian),
                         start("Landlock", GuestChecks::landlock),
+                        start("confinement", checks::confinement),
                         start("GPU compiler", checks::compiler));
         long deadline = System.nanoTime() + limit.toNanos();
         List<Finding> findings = new ArrayList<>();
@@ -112,6 +115,17 @@ final class GuestChecks {
             throw new IOException(without + e.getMessage(), e);
         }
         throw new IOException(without + "it needs an x86-64 host whose kernel has seccomp");
+    }
+
+    private String confinement() throws IOException {
+        if (ConfinementMode.obstacle(home) instanceof String obstacle) {
+            throw new IOException("the processes of VMs can use all your files: " + obstacle);
+        }
+        int abi = ConfinementMode.landlockAbi();
+        return "Landlock's ABI %d confines the processes of VMs%s"
+                .formatted(
+                        abi,
+                        abi < Broker.ALL_THREADS_ABI ? ", except those with disks on Ceph" : "");
     }
 
     private static String landlock() throws IOException {

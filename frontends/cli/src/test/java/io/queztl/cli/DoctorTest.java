@@ -51,6 +51,7 @@ class DoctorTest {
         assertThat(lacking(findings, "run debian")).startsWith("apt-get is missing");
         assertThat(lacking(findings, "GPU compiler")).startsWith("not installed");
         assertThat(lacking(findings, "seccomp")).endsWith("QUEZTL_SECCOMP is off");
+        assertThat(lacking(findings, "confinement")).endsWith("QUEZTL_SECCOMP is off");
     }
 
     @Test

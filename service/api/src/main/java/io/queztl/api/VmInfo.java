@@ -28,6 +28,7 @@ import org.jspecify.annotations.Nullable;
  * @param labels null if it has none
  * @param accelerator {@code kvm} or {@code software}, while it runs
  * @param acceleratorReason why that one was selected
+ * @param confinement how far its process is confined
  */
 public record VmInfo(
         String name,
@@ -52,7 +53,8 @@ public record VmInfo(
         @Nullable String command,
         @Nullable Map<String, String> labels,
         @Nullable String accelerator,
-        @Nullable String acceleratorReason) {
+        @Nullable String acceleratorReason,
+        @Nullable String confinement) {
     /** The state of a VM that has never been started. */
     public static final String CREATED = "created";
 
@@ -116,6 +118,7 @@ public record VmInfo(
                 null,
                 null,
                 null,
+                null,
                 null);
     }
 
@@ -144,7 +147,8 @@ public record VmInfo(
                 command,
                 labels,
                 accelerator,
-                acceleratorReason);
+                acceleratorReason,
+                confinement);
     }
 
     /** Returns whether the VM has a runner process. */

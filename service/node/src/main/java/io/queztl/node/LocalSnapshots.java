@@ -41,6 +41,7 @@ final class LocalSnapshots implements SnapshotService {
         if (name != null) {
             SnapshotStore.checkName(name);
         }
+        SnapshotStore.of(node.home()).clean();
         return node.call(vm, new Operation.Snapshot(name, full));
     }
 

@@ -233,7 +233,8 @@ final class VmCatalog {
                 vm.command(),
                 metadata == null || metadata.labels().isEmpty() ? null : metadata.labels(),
                 vm.accelerator(),
-                vm.acceleratorReason());
+                vm.acceleratorReason(),
+                vm.confinement());
     }
 
     /** For a VM that does not answer, the store may have the last result. */
@@ -271,6 +272,7 @@ final class VmCatalog {
                 null,
                 guest == null ? null : guest.image(),
                 guest == null ? null : guest.command(),
+                null,
                 null,
                 null);
     }

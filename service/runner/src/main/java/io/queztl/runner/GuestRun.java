@@ -16,6 +16,7 @@ import io.queztl.base.process.ShutdownHook;
 import io.queztl.machine.memory.RamFile;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.runner.anchor.AnchorProcess;
+import io.queztl.runner.confine.VmAccess;
 import io.queztl.runner.console.GuestEndpoints;
 import io.queztl.runner.console.GuestStreams;
 import io.queztl.runner.console.InitChannel;
@@ -59,6 +60,8 @@ import java.io.PrintStream;
 import java.util.List;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -85,6 +88,7 @@ final class GuestRun {
     /** The agent, if it stays available for {@code exec} and health checks. */
     private final @Nullable GuestAgent lastingAgent;
 
+    private final CountDownLatch confined = new CountDownLatch(1);
     private final GuestStreams streams;
     private final TranslationCache translations;
     private final @Nullable ScreenService screen;
@@ -148,7 +152,7 @@ final class GuestRun {
         OpenJars.holdSoon();
         if (incoming != null) {
             restore();
-            Privileges.drop();
+            VmAccess.confine(context, built, spec.name(), incoming.copiedVolumes());
             incoming.run(vm, socket);
         }
         Thread memory =
@@ -175,6 +179,7 @@ final class GuestRun {
             if (incoming == null) {
                 start(probes, dropPrivileges);
             } else {
+                confined.countDown();
                 attach(probes);
                 incoming.record();
             }
@@ -226,8 +231,9 @@ final class GuestRun {
         if (built.phase() != BuiltVm.Phase.PAUSED) {
             vm.restore();
         }
-        translations.load();
-        boolean trial = KvmTrial.applies(built, spec);
+        translations.load(!dropPrivileges);
+        // A confined process could not build the VM again.
+        boolean trial = !Privileges.isStrict() && KvmTrial.applies(built, spec);
         if (trial) {
             startVcpus(dropPrivileges);
             KvmTrial.await(built, spec);
@@ -241,11 +247,26 @@ final class GuestRun {
         if (copy != null) {
             copy.replayOutput();
         }
+        if (dropPrivileges) {
+            VmAccess.confine(context, built, name, List.of());
+        }
+        confined.countDown();
         if (!trial) {
             startVcpus(dropPrivileges);
         }
         handOff();
         announced.complete(null);
+    }
+
+    /** A request that made files before the process is confined could not finish them. */
+    private ControlServer.Handler onceConfined(ControlServer.Handler service) {
+        return (command, arguments, connection) -> {
+            // The listener may ask for these while it announces the VM.
+            if (!command.equals("info") && !command.equals("display")) {
+                boolean _ = confined.await(1, TimeUnit.MINUTES);
+            }
+            service.serve(command, arguments, connection);
+        };
     }
 
     /** Connects the streams and the control socket. */
@@ -261,7 +282,7 @@ final class GuestRun {
             if (screen != null) {
                 screen.start(name, incoming != null);
             }
-            socket.serve(controlService(probes, endpoints));
+            socket.serve(onceConfined(controlService(probes, endpoints)));
         }
     }
 

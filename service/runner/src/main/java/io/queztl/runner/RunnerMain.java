@@ -12,6 +12,8 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.HostSupport;
 import io.queztl.base.process.Privileges;
 import io.queztl.base.process.QueztlProgram;
+import io.queztl.devices.net.NamedNetwork;
+import io.queztl.devices.net.PortNetwork;
 import io.queztl.images.disk.Images;
 import io.queztl.linux.DescriptorSocket;
 import io.queztl.runner.gpu.GpuLender;
@@ -19,10 +21,12 @@ import io.queztl.runner.migration.IncomingMigration;
 import io.queztl.runner.migration.MigrationControl;
 import io.queztl.runner.migration.SourceVm;
 import io.queztl.runner.nodes.NodeProcess;
+import io.queztl.store.network.NetworkFolders;
 import io.queztl.store.snapshot.CloneSpec;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.snapshot.SnapshotManifest;
 import io.queztl.store.vm.CappedLog;
+import io.queztl.store.vm.FolderAccess;
 import io.queztl.store.vm.LogMarks;
 import io.queztl.store.vm.LogWriter;
 import io.queztl.store.vm.OutputLog;
@@ -132,6 +136,10 @@ public final class RunnerMain {
                 CommandWatch.class,
                 DescriptorSocket.class,
                 CappedLog.class,
+                FolderAccess.class,
+                NetworkFolders.class,
+                PortNetwork.class,
+                NamedNetwork.class,
                 LogMark.class,
                 LogMark.Source.class,
                 LogMarks.class,

@@ -9,6 +9,7 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.MemoryPromise;
 import io.queztl.base.process.HostIo;
+import io.queztl.base.process.Privileges;
 import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.runner.boot.ImageGuest;
@@ -136,6 +137,7 @@ public final class VmRunner {
     private int run(VmSpec spec, ToIntFunction<Ending> exitStatus)
             throws IOException, InterruptedException {
         VmNeeds.requireRunnable(spec);
+        Privileges.prepare();
         StdioMode stdio = StdioMode.of(spec, streams, listener.isDetached());
         HostIo io = stdio.io();
         StoredVm stored = lock == null ? null : lock.vm();

@@ -30,8 +30,8 @@ public final class Confinement {
 
     private static final int O_PATH = 0x20_0000, O_CLOEXEC = 0x8_0000;
 
-    /** Beyond those of a VM's process: fork, vfork, execve and landlock_restrict_self. */
-    private static final Set<Integer> ADDED = Set.of(57, 58, 59, 446);
+    /** Beyond those of a VM's process: fork, vfork and execve. */
+    private static final Set<Integer> ADDED = Set.of(57, 58, 59);
 
     private static final String REMOVED =
             "socket.*|connect|bind|.*chmod.*|.*chown.*|.*(set|remove)xattr|.*utime.*|truncate|.*kill|rt_sigqueueinfo|setpriority|sched_set.*|ioctl|inotify.*";

@@ -1,6 +1,8 @@
 package io.queztl.linux;
 
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 
 /**
  * What {@code statx(2)} says of a file.
@@ -87,5 +89,22 @@ public record FileStatus(
 
     private static long device(ByteBuffer s, int offset) {
         return (long) s.getInt(offset) << 32 | Integer.toUnsignedLong(s.getInt(offset + 4));
+    }
+
+    /** Returns the disk space of a file, which need not be readable; 0 if it is missing. */
+    public static long allocatedBytes(Path file) {
+        String bytes =
+                new String(
+                        file.toString().getBytes(StandardCharsets.UTF_8),
+                        StandardCharsets.ISO_8859_1);
+        int descriptor = (int) FileCalls.tryOpenat(FileCalls.AT_FDCWD, bytes, FileCalls.O_PATH, 0);
+        if (descriptor < 0) {
+            return 0;
+        }
+        try {
+            return FileCalls.status(descriptor).blocks() * 512;
+        } finally {
+            LibcFunction.close(descriptor);
+        }
     }
 }

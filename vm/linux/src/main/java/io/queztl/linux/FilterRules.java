@@ -26,15 +26,27 @@ public final class FilterRules {
     /** Size of {@code struct sock_filter}. */
     public static final int INSTRUCTION_BYTES = 8;
 
-    private static final int LOAD = 0x20, EQUAL = 0x15, RETURN = 0x06;
-    private static final int MAX_INSTRUCTIONS = 128;
+    private static final int LOAD = 0x20, AND = 0x54, EQUAL = 0x15, RETURN = 0x06;
+    private static final int MAX_INSTRUCTIONS = 512;
 
     private final ByteBuffer program =
             ByteBuffer.allocate(MAX_INSTRUCTIONS * INSTRUCTION_BYTES)
                     .order(ByteOrder.LITTLE_ENDIAN);
 
-    /** A condition: the word at an offset of {@code struct seccomp_data} has a value. */
-    public record Is(int offset, int value) {}
+    /**
+     * A condition: the word at an offset of {@code struct seccomp_data} has a value in the bits of
+     * a mask.
+     */
+    public record Is(int offset, int mask, int value) {
+        /** For the whole word. */
+        public Is(int offset, int value) {
+            this(offset, -1, value);
+        }
+
+        private int instructions() {
+            return mask == -1 ? 2 : 3;
+        }
+    }
 
     /** Returns the offset of the lower half of an argument; the first has the index 0. */
     public static int argument(int index) {
@@ -43,9 +55,17 @@ public final class FilterRules {
 
     /** Adds a rule that matches if all conditions hold. */
     public FilterRules when(int action, Is... conditions) {
-        for (int n = 0; n < conditions.length; n++) {
-            add(LOAD, 0, conditions[n].offset);
-            add(EQUAL, 2 * (conditions.length - n) - 1, conditions[n].value);
+        int left = 1;
+        for (Is each : conditions) {
+            left += each.instructions();
+        }
+        for (Is each : conditions) {
+            left -= each.instructions();
+            add(LOAD, 0, each.offset);
+            if (each.mask != -1) {
+                add(AND, 0, each.mask);
+            }
+            add(EQUAL, left, each.value);
         }
         add(RETURN, 0, action);
         return this;

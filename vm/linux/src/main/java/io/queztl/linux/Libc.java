@@ -32,6 +32,11 @@ final class Libc {
                 LINKER.defaultLookup().findOrThrow(name), type, CAPTURE_ERRNO, variadic);
     }
 
+    /** Returns an errno-capturing handle for the function at an address. */
+    static MethodHandle withErrno(long address, FunctionDescriptor type) {
+        return LINKER.downcallHandle(MemorySegment.ofAddress(address), type, CAPTURE_ERRNO);
+    }
+
     /** Null if this libc has no such function. */
     static @Nullable MethodHandle withErrnoIfThere(String name, FunctionDescriptor type) {
         return LINKER.defaultLookup()

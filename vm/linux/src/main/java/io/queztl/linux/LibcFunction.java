@@ -5,6 +5,7 @@ import java.lang.foreign.FunctionDescriptor;
 import java.lang.foreign.Linker;
 import java.lang.foreign.MemorySegment;
 import java.lang.invoke.MethodHandle;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A function of the C library that takes at most six integers and pointers, returns one, and says
@@ -23,7 +24,7 @@ import java.lang.invoke.MethodHandle;
  */
 record LibcFunction(String name, MethodHandle handle, boolean narrow, int number) {
     private static final int NO_NUMBER = -1;
-    private static final int EINTR = 4;
+    private static final int EPERM = 1, EINTR = 4, EACCES = 13;
     private static final FunctionDescriptor SHAPE =
             FunctionDescriptor.of(
                     Libc.LONG, Libc.LONG, Libc.LONG, Libc.LONG, Libc.LONG, Libc.LONG, Libc.LONG);
@@ -32,6 +33,18 @@ record LibcFunction(String name, MethodHandle handle, boolean narrow, int number
             ThreadLocal.withInitial(() -> Libc.capture(Arena.ofAuto()));
 
     private static final LibcFunction CLOSE = ofInt("close");
+
+    private static volatile @Nullable Broker broker;
+
+    /** Passes the calls that the kernel refuses to a broker from now on. */
+    static void onRefusal(Broker started) {
+        broker = started;
+    }
+
+    /** One of another library, by its address. */
+    static LibcFunction at(String name, long address, boolean narrow) {
+        return new LibcFunction(name, Libc.withErrno(address, SHAPE), narrow, NO_NUMBER);
+    }
 
     /** Closes a descriptor: in any case, so that a second try could hit another's. */
     static void close(int descriptor) {
@@ -100,6 +113,16 @@ record LibcFunction(String name, MethodHandle handle, boolean narrow, int number
 
     /** What it returns, or minus errno if it fails. */
     long once(long... a) {
+        long result = direct(a);
+        if ((result == -EACCES || result == -EPERM)
+                && broker instanceof Broker other
+                && other.substitute(name) instanceof LibcFunction substitute) {
+            return substitute.direct(a);
+        }
+        return result;
+    }
+
+    private long direct(long[] a) {
         return once(errno(), at(a, 0), at(a, 1), at(a, 2), at(a, 3), at(a, 4), at(a, 5));
     }
 

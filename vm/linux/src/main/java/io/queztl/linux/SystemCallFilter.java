@@ -67,7 +67,8 @@ public final class SystemCallFilter {
             getuid=102 getgid=104 geteuid=107 getegid=108 getppid=110 getpgrp=111 setsid=112
             getgroups=115 getresuid=118 getresgid=120 getpgid=121 getsid=124 capget=125 prctl=157
             arch_prctl=158 setrlimit=160 gettid=186 time=201 clock_gettime=228 clock_getres=229
-            prlimit64=302 getcpu=309 seccomp=317 getrandom=318
+            prlimit64=302 getcpu=309 seccomp=317 getrandom=318 landlock_create_ruleset=444
+            landlock_add_rule=445 landlock_restrict_self=446
             """;
 
     private static final int X86_64 = 0xc000_003e;
@@ -134,12 +135,26 @@ public final class SystemCallFilter {
                 code.set(JAVA_INT, at + 4, i.operand);
                 at += 8;
             }
-            MemorySegment all = local.allocate(16, 8);
-            all.set(JAVA_SHORT, 0, (short) program.size());
-            all.set(JAVA_LONG, 8, code.address());
-            LibcFunction call = LibcFunction.variadic("syscall");
-            return call.once(SECCOMP, SET_MODE_FILTER, flags, all.address()) == 0;
+            return load(code, flags, local);
         }
+    }
+
+    /**
+     * Adds a filter for all threads, after {@link #begin}; returns whether the kernel has accepted
+     * it.
+     */
+    static boolean add(byte[] program) {
+        try (Arena local = Arena.ofConfined()) {
+            return load(local.allocateFrom(JAVA_BYTE, program), ALL_THREADS, local);
+        }
+    }
+
+    private static boolean load(MemorySegment code, int flags, Arena local) {
+        MemorySegment all = local.allocate(16, 8);
+        all.set(JAVA_SHORT, 0, (short) (code.byteSize() / FilterRules.INSTRUCTION_BYTES));
+        all.set(JAVA_LONG, 8, code.address());
+        return LibcFunction.variadic("syscall").once(SECCOMP, SET_MODE_FILTER, flags, all.address())
+                == 0;
     }
 
     private static List<Instruction> program(Set<Integer> added, String removed) {

@@ -1,9 +1,5 @@
 package io.queztl.docker.testcontainers;
 
-import io.queztl.linux.PendingConnections;
-import java.util.function.IntSupplier;
-import java.util.Set;
-import java.util.LinkedHashSet;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.process.ServiceLoop;
@@ -12,6 +8,7 @@ import io.queztl.docker.cluster.MigratedContainers;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.http.DockerException;
+import io.queztl.linux.PendingConnections;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -22,11 +19,14 @@ import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,26 +39,28 @@ final class Reaper implements BuiltinContainer {
     private static final long AGAIN_SECONDS = 10;
     private static final int MAX_LINE = 1 << 16;
 
-/** Limits for the clients that have not named this container's session. */
-private static final int MAX_STRANGERS = 256, MAX_FOREIGN_FILTERS = 256;
+    /** Limits for the clients that have not named this container's session. */
+    private static final int MAX_STRANGERS = 256, MAX_FOREIGN_FILTERS = 256;
 
     /** The minimum length of a session id; Testcontainers for Node.js has the shortest. */
     private static final int LONG = 12;
 
     private final Containers containers;
     private final String name;
-private final PendingConnections strangers = new PendingConnections(MAX_STRANGERS);
+    private final PendingConnections strangers = new PendingConnections(MAX_STRANGERS);
 
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();
     // guarded by the lock
     private final Set<Map<String, String>> ownFilters = new LinkedHashSet<>();
-private final Set<Map<String, String>> foreignFilters = new LinkedHashSet<>();
+    private final Set<Map<String, String>> foreignFilters = new LinkedHashSet<>();
 
-/** The connections that have named this container's session, and those that have named another. */
-private int owners, others;
+    /**
+     * The connections that have named this container's session, and those that have named another.
+     */
+    private int owners, others;
 
-private boolean hasOwner;
+    private boolean hasOwner;
     private boolean closed;
     private @Nullable ServerSocket listener;
 
@@ -87,7 +89,8 @@ private boolean hasOwner;
             if (listener != null) {
                 return;
             }
-            ServerSocket open = new ServerSocket(0, 2 * MAX_STRANGERS, InetAddress.getLoopbackAddress());
+            ServerSocket open =
+                    new ServerSocket(0, 2 * MAX_STRANGERS, InetAddress.getLoopbackAddress());
             listener = open;
             Thread.ofVirtual().name("queztl-reaper").start(() -> accept(open));
             Thread.ofVirtual().name("queztl-reaper-end").start(this::await);
@@ -115,25 +118,37 @@ private boolean hasOwner;
     }
 
     private void count(Role role, int more) {
-lock.lock();
-try {
-owners += role == Role.OWNER ? more : 0;
-others += role == Role.OTHER ? more : 0;
-hasOwner |= role == Role.OWNER;
-changed.signalAll();
-} finally { lock.unlock(); } }
+        lock.lock();
+        try {
+            owners += role == Role.OWNER ? more : 0;
+            others += role == Role.OTHER ? more : 0;
+            hasOwner |= role == Role.OWNER;
+            changed.signalAll();
+        } finally {
+            lock.unlock();
+        }
+    }
 
-/** What a client has named: no session, another one, or this container's. */
-private enum Role { UNKNOWN, OTHER, OWNER }
+    /** What a client has named: no session, another one, or this container's. */
+    private enum Role {
+        UNKNOWN,
+        OTHER,
+        OWNER
+    }
 
-/** Returns false if other sessions have too many filters. */
-private boolean add(Map<String, String> labels, Role role) {
-lock.lock();
-try {
-Set<Map<String, String>> filters = role == Role.OWNER ? ownFilters : foreignFilters;
-if (role == Role.OWNER || filters.size() < MAX_FOREIGN_FILTERS) { filters.add(labels); }
-return filters.contains(labels);
-} finally { lock.unlock(); } }
+    /** Returns false if other sessions have too many filters. */
+    private boolean add(Map<String, String> labels, Role role) {
+        lock.lock();
+        try {
+            Set<Map<String, String>> filters = role == Role.OWNER ? ownFilters : foreignFilters;
+            if (role == Role.OWNER || filters.size() < MAX_FOREIGN_FILTERS) {
+                filters.add(labels);
+            }
+            return filters.contains(labels);
+        } finally {
+            lock.unlock();
+        }
+    }
 
     /**
      * Reads label filters in URL query syntax, one per line, and acknowledges each. Other users of
@@ -141,13 +156,14 @@ return filters.contains(labels);
      * the client has named this container's; after that any filter is accepted, such as a Compose
      * project.
      */
-    private void serve(Socket client) { Role role = Role.UNKNOWN;
+    private void serve(Socket client) {
+        Role role = Role.UNKNOWN;
         try (client;
                 BufferedReader in =
                         new BufferedReader(
                                 new InputStreamReader(
                                         client.getInputStream(), StandardCharsets.UTF_8))) {
-            
+
             for (String line = line(in); line != null; line = line(in)) {
                 Map<String, String> labels = labels(line);
                 if (labels == null) {
@@ -158,21 +174,30 @@ return filters.contains(labels);
                     return;
                 }
                 if (role != Role.OWNER) {
-Role next = isOwn(session) ? Role.OWNER : Role.OTHER;
-count(next, 1);
-count(role, -1);
-role = next;
-}
-if (role == Role.OWNER) { strangers.remove(client); }
-if (!add(labels, role)) { return; }
+                    Role next = isOwn(session) ? Role.OWNER : Role.OTHER;
+                    count(next, 1);
+                    count(role, -1);
+                    role = next;
+                }
+                if (role == Role.OWNER) {
+                    strangers.remove(client);
+                }
+                if (!add(labels, role)) {
+                    return;
+                }
                 client.getOutputStream().write("ACK\n".getBytes(StandardCharsets.US_ASCII));
             }
         } catch (IOException e) {
             // Counts as a disconnect: the test may have been killed.
         } finally {
-            strangers.remove(client); count(role, -1); } }
+            strangers.remove(client);
+            count(role, -1);
+        }
+    }
 
-private boolean isOwn(String session) { return name.endsWith("-" + session) || name.endsWith("_" + session); }
+    private boolean isOwn(String session) {
+        return name.endsWith("-" + session) || name.endsWith("_" + session);
+    }
 
     /** The next line, truncated just past the maximum length; null at the end of the stream. */
     private static @Nullable String line(BufferedReader in) throws IOException {
@@ -211,41 +236,66 @@ private boolean isOwn(String session) { return name.endsWith("-" + session) || n
         return labels;
     }
 
-    /** Clients of other sessions, which any user can claim to be, postpone only their own clean-up. */
-private void await() {
-try {
-if (awaitNone(() -> hasOwner ? owners : others, FIRST_SECONDS)) {
-do {
-reap();
-} while (isInUse() && awaitNone(() -> owners + others, AGAIN_SECONDS));
-}
-} catch (InterruptedException e) { Thread.currentThread().interrupt(); } finally { close(); } }
+    /**
+     * Clients of other sessions, which any user can claim to be, postpone only their own clean-up.
+     */
+    private void await() {
+        try {
+            if (awaitNone(() -> hasOwner ? owners : others, FIRST_SECONDS)) {
+                do {
+                    reap();
+                } while (isInUse() && awaitNone(() -> owners + others, AGAIN_SECONDS));
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } finally {
+            close();
+        }
+    }
 
-/** Waits until there have been no such clients for a while; returns false if this was closed. */
-private boolean awaitNone(IntSupplier clients, long seconds) throws InterruptedException {
-lock.lock();
-try {
-long left = TimeUnit.SECONDS.toNanos(seconds);
-while (!closed && left > 0) {
-if (clients.getAsInt() > 0) {
-changed.await();
-left = TimeUnit.SECONDS.toNanos(AGAIN_SECONDS);
-} else {
-left = changed.awaitNanos(left);
-if (!ownFilters.isEmpty()) { left = Math.min(left, TimeUnit.SECONDS.toNanos(AGAIN_SECONDS)); }
-} }
-return !closed;
-} finally { lock.unlock(); } }
+    /**
+     * Waits until there have been no such clients for a while; returns false if this was closed.
+     */
+    private boolean awaitNone(IntSupplier clients, long seconds) throws InterruptedException {
+        lock.lock();
+        try {
+            long left = TimeUnit.SECONDS.toNanos(seconds);
+            while (!closed && left > 0) {
+                if (clients.getAsInt() > 0) {
+                    changed.await();
+                    left = TimeUnit.SECONDS.toNanos(AGAIN_SECONDS);
+                } else {
+                    left = changed.awaitNanos(left);
+                    if (!ownFilters.isEmpty()) {
+                        left = Math.min(left, TimeUnit.SECONDS.toNanos(AGAIN_SECONDS));
+                    }
+                }
+            }
+            return !closed;
+        } finally {
+            lock.unlock();
+        }
+    }
 
-private boolean isInUse() {
-lock.lock();
-try { return !foreignFilters.isEmpty(); } finally { lock.unlock(); } }
+    private boolean isInUse() {
+        lock.lock();
+        try {
+            return !foreignFilters.isEmpty();
+        } finally {
+            lock.unlock();
+        }
+    }
 
     private void reap() throws InterruptedException {
         List<Map<String, String>> all;
         lock.lock();
         try {
-            all = new ArrayList<>(ownFilters); ownFilters.clear(); if (others == 0) { all.addAll(foreignFilters); foreignFilters.clear(); }
+            all = new ArrayList<>(ownFilters);
+            ownFilters.clear();
+            if (others == 0) {
+                all.addAll(foreignFilters);
+                foreignFilters.clear();
+            }
         } finally {
             lock.unlock();
         }

@@ -1,8 +1,5 @@
 package io.queztl.docker.testcontainers;
 
-import java.util.List;
-import java.util.ArrayList;
-import java.util.Arrays;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.docker.TestEngine;
@@ -10,6 +7,9 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -75,19 +75,27 @@ class ReaperTest {
         assertThat(taken(SESSION + OWN, "&")).isEqualTo(1);
     }
 
-@Test void otherSessions_haveALimitedNumberOfFilters() throws IOException {
-String[] lines = new String[257];
-Arrays.setAll(lines, i -> SESSION + "fedcba9876543210" + i);
-assertThat(taken(lines)).isEqualTo(256);
-assertThat(taken(SESSION + OWN, PROJECT)).isEqualTo(2);
-}
+    @Test
+    void otherSessions_haveALimitedNumberOfFilters() throws IOException {
+        String[] lines = new String[257];
+        Arrays.setAll(lines, i -> SESSION + "fedcba9876543210" + i);
+        assertThat(taken(lines)).isEqualTo(256);
+        assertThat(taken(SESSION + OWN, PROJECT)).isEqualTo(2);
+    }
 
-@Test void silentConnections_yieldToNewOnes() throws IOException {
-List<Socket> silent = new ArrayList<>();
-try {
-while (silent.size() < 256) { silent.add(new Socket(InetAddress.getLoopbackAddress(), reaper.port())); }
-assertThat(taken(SESSION + OWN)).isOne();
-assertThat(silent.getFirst().getInputStream().read()).isEqualTo(-1);
-} finally { for (Socket each : silent) { each.close(); } }
-}
+    @Test
+    void silentConnections_yieldToNewOnes() throws IOException {
+        List<Socket> silent = new ArrayList<>();
+        try {
+            while (silent.size() < 256) {
+                silent.add(new Socket(InetAddress.getLoopbackAddress(), reaper.port()));
+            }
+            assertThat(taken(SESSION + OWN)).isOne();
+            assertThat(silent.getFirst().getInputStream().read()).isEqualTo(-1);
+        } finally {
+            for (Socket each : silent) {
+                each.close();
+            }
+        }
+    }
 }

@@ -5,8 +5,10 @@ import java.util.List;
 
 /** A member's service for VMs with {@code --gpu=cluster}, whose runners call their own node's. */
 public interface GpuLending {
-/** The socket in the runtime folder on which a daemon offers runners this service, and no other. */
-String SOCKET = ".gpu";
+    /**
+     * The socket in the runtime folder on which a daemon offers runners this service, and no other.
+     */
+    String SOCKET = ".gpu";
 
     /**
      * A process that serves one session of the simulator, and ends with it.

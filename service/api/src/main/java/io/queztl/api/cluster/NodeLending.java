@@ -5,8 +5,10 @@ import java.util.List;
 
 /** A member's service for VMs with {@code --nodes}, whose runners call their own node's. */
 public interface NodeLending {
-/** The socket in the runtime folder on which a daemon offers runners this service, and no other. */
-String SOCKET = ".nodes";
+    /**
+     * The socket in the runtime folder on which a daemon offers runners this service, and no other.
+     */
+    String SOCKET = ".nodes";
 
     /** A process that waits to become a node of a VM, and ends with that VM. */
     record Loan(String node, String host, int port) {}

@@ -18,11 +18,13 @@ import org.jspecify.annotations.Nullable;
 
 /** The client of a {@link ControlServer}. */
 public final class ControlClient implements AutoCloseable {
+    private final RuntimeFolder folder;
     private final String name;
     private final ControlConnection connection;
     private boolean silent;
 
-    private ControlClient(String name, ControlConnection connection) {
+    private ControlClient(RuntimeFolder folder, String name, ControlConnection connection) {
+        this.folder = folder;
         this.name = name;
         this.connection = connection;
     }
@@ -44,7 +46,7 @@ public final class ControlClient implements AutoCloseable {
         try {
             SocketChannel channel =
                     SocketChannel.open(UnixDomainSocketAddress.of(folder.socket(name)));
-            return new ControlClient(name, new ControlConnection(channel));
+            return new ControlClient(folder, name, new ControlConnection(channel));
         } catch (IOException e) {
             throw none;
         }
@@ -70,13 +72,16 @@ public final class ControlClient implements AutoCloseable {
         Map<String, Object> request = new HashMap<>();
         request.put("command", command);
         request.put("arguments", arguments);
-        String line =
-                within(
-                        seconds,
-                        () -> {
-                            connection.writeLine(Json.write(request));
-                            return connection.readLine();
-                        });
+        String line;
+        try (Grant _ = new Grant(folder, name, command, arguments)) {
+            line =
+                    within(
+                            seconds,
+                            () -> {
+                                connection.writeLine(Json.write(request));
+                                return connection.readLine();
+                            });
+        }
         if (line == null) {
             throw new CommandException(ErrorCode.NOT_FOUND, "VM '%s' has ended.".formatted(name));
         }

@@ -63,6 +63,7 @@ public sealed interface Operation<R extends Record> {
      * @param command what it runs, as a shell line
      * @param accelerator {@code kvm} or {@code software}
      * @param acceleratorReason why that one was selected
+     * @param confinement how far its process is confined
      */
     record Summary(
             String name,
@@ -77,7 +78,8 @@ public sealed interface Operation<R extends Record> {
             @Nullable String image,
             @Nullable String command,
             @Nullable String accelerator,
-            @Nullable String acceleratorReason) {
+            @Nullable String acceleratorReason,
+            @Nullable String confinement) {
         /** Creates a summary without image, command and accelerator. */
         public Summary(
                 String name,
@@ -99,6 +101,7 @@ public sealed interface Operation<R extends Record> {
                     uptimeSeconds,
                     ports,
                     health,
+                    null,
                     null,
                     null,
                     null,

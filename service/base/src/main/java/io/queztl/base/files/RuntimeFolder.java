@@ -2,6 +2,7 @@ package io.queztl.base.files;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.linux.AccessRules;
 import io.queztl.linux.PrivateFolder;
 import java.io.IOException;
 import java.nio.channels.ServerSocketChannel;
@@ -83,6 +84,19 @@ public final class RuntimeFolder {
     /** Returns the path of a VM's control socket. */
     public Path socket(String name) {
         return path().resolve(name + SUFFIX);
+    }
+
+    /** Returns the folder in which clients grant confined runners what a request needs. */
+    public Path grants() {
+        return path().resolve(".grants");
+    }
+
+    /** Lets a confined runner take over, rename and remove the sockets of its VM. */
+    public void allow(AccessRules rules, String name) {
+        rules.allow(AccessRules.WRITE, path(), LOCK)
+                .allow(AccessRules.OWN, path(), name + SUFFIX, name + ".vnc")
+                .allow(AccessRules.NEW | AccessRules.LISTEN, path(), "*" + SUFFIX, "*.vnc", NEXT)
+                .allow(AccessRules.GRANTS, grants());
     }
 
     /** A listening socket. */

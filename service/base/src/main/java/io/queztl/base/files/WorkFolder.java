@@ -1,8 +1,10 @@
 package io.queztl.base.files;
 
+import io.queztl.linux.AccessRules;
 import io.queztl.linux.DurableFiles;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -73,6 +75,21 @@ public final class WorkFolder {
         } catch (IOException e) {
             // Leftovers of other processes waste space, but are harmless.
         }
+    }
+
+    /** Lets this process go on using its folders once it is confined. */
+    public static synchronized void allowHeld(AccessRules rules) {
+        for (Path folder : HELD.keySet()) {
+            rules.allowName(AccessRules.NEW | AccessRules.OWN, folder, "")
+                    .allowName(AccessRules.DELETE, folder, LOCK);
+        }
+    }
+
+    /** Lets a confined process {@link #make} folders. */
+    public static void allowNew(AccessRules rules, Path where, String prefix) {
+        rules.allow(AccessRules.LIST, where)
+                .allow(AccessRules.WRITE, where, LOCK)
+                .allow(AccessRules.NEW, where, prefix + "*");
     }
 
     /** Deletes the folders of processes that have exited. */
@@ -159,7 +176,12 @@ public final class WorkFolder {
             String name = file.getFileName().toString();
             if (name.endsWith(LOCK)) {
                 Path folder = file.resolveSibling(name.substring(0, name.length() - LOCK.length()));
-                FileChannel channel = HELD.containsKey(folder) ? null : lock(file);
+                FileChannel channel;
+                try {
+                    channel = HELD.containsKey(folder) ? null : lock(file);
+                } catch (AccessDeniedException e) {
+                    continue; // this process is confined
+                }
                 if (channel != null) {
                     CacheFolder.delete(folder);
                     Files.deleteIfExists(file);

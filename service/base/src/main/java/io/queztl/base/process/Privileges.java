@@ -1,35 +1,159 @@
 package io.queztl.base.process;
 
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
+import io.queztl.linux.AccessRules;
+import io.queztl.linux.ArgumentFilter;
+import io.queztl.linux.Broker;
 import io.queztl.linux.LinuxException;
 import io.queztl.linux.SystemCallFilter;
+import java.io.IOException;
+import java.nio.file.InvalidPathException;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Restricts the process of a VM once its guest runs: it may use files, sockets and memory, but
- * cannot start programs or change the system. A process that also does other work, such as a
- * library user's JVM, is not restricted.
+ * Restricts the process of a VM, in two steps: {@link #drop} before any guest runs, and {@link
+ * #confine} before the user's does. A process that also does other work, such as a library user's
+ * JVM, is not restricted.
  */
 public final class Privileges {
-    private static final String SWITCH = "QUEZTL_SECCOMP";
-    private static volatile boolean ofVm;
+    private static volatile @Nullable Home home;
+    private static volatile @Nullable String level;
+
+    // All guarded by the class.
+    private static boolean prepared;
+    private static boolean filtered;
+    private static @Nullable Broker broker;
+    private static @Nullable AccessRules rules;
+    private static @Nullable String obstacle;
 
     private Privileges() {}
 
     /** Marks this process as dedicated to one command. */
-    public static void ofCommand(Home home) {
-        ofVm = !"off".equals(home.environment().get(SWITCH));
+    public static void ofCommand(Home own) {
+        home = own;
+    }
+
+    /** Whether this process is to be confined in {@link ConfinementMode#STRICT}. */
+    public static boolean isStrict() {
+        return home instanceof Home own && ConfinementMode.of(own) == ConfinementMode.STRICT;
     }
 
     /**
-     * Installs the system call filter. Call it once everything that the guest needs is prepared.
+     * Starts the broker, in the background if a VM may run without it.
+     *
+     * @throws CommandException if the mode is strict, and the host cannot confine this process
      */
-    public static void drop() {
-        if (ofVm) {
+    public static void prepare() {
+        if (!(home instanceof Home own)) {
+            return;
+        }
+        if (isStrict()) {
+            refuseIfStrict(startBroker(own));
+        } else {
+            Thread.ofPlatform().daemon().name("queztl-confine").start(() -> startBroker(own));
+        }
+    }
+
+    private static synchronized @Nullable String startBroker(Home own) {
+        if (!prepared) {
+            obstacle = ConfinementMode.obstacle(own);
+            prepared = true;
             try {
-                boolean _ = SystemCallFilter.begin();
-            } catch (LinuxException e) {
-                // Some kernels and Linux emulations do not support seccomp filters.
+                if (obstacle == null) {
+                    rules = JvmAccess.rules(own);
+                    broker = new Broker(own.environment().getOrDefault("QUEZTL_CONFINE_LOG", ""));
+                }
+            } catch (IOException | LinuxException | InvalidPathException e) {
+                obstacle = String.valueOf(e.getMessage());
             }
         }
+        return obstacle;
+    }
+
+    /** Installs the system call filter. The process can start no programs afterwards. */
+    public static synchronized void drop() {
+        if (filtered || !(home instanceof Home own)) {
+            return;
+        }
+        startBroker(own);
+        try {
+            filtered = !ConfinementMode.isUnfiltered(own) && SystemCallFilter.begin();
+        } catch (LinuxException e) {
+            // Some kernels and Linux emulations do not support seccomp filters.
+        }
+        if (!filtered && obstacle == null) {
+            obstacle = "the kernel refuses the system call filter";
+        }
+        refuseIfStrict(obstacle);
+    }
+
+    /**
+     * Confines this process for good; later calls do nothing.
+     *
+     * @param needs adds the rules that go beyond those of the JVM
+     * @param writesShares whether a guest sets the attributes of files
+     * @throws CommandException if the mode is strict, and something is missing
+     */
+    public static synchronized void confine(Consumer<AccessRules> needs, boolean writesShares) {
+        if (level != null || !(home instanceof Home own)) {
+            return;
+        }
+        drop();
+        String lack = obstacle;
+        try {
+            if (lack == null
+                    && broker instanceof Broker started
+                    && rules instanceof AccessRules all) {
+                needs.accept(all);
+                boolean anyAttributes = writesShares && !isStrict();
+                int free = started.confine(all, ConfinementMode.landlockAbi(), anyAttributes);
+                if (free == 0) {
+                    level =
+                            isStrict()
+                                    ? "strict"
+                                    : anyAttributes
+                                            ? "on, except for the attributes of files"
+                                            : "on";
+                    return;
+                }
+                lack =
+                        "%d threads block signals, so confining them needs Landlock's ABI %d"
+                                .formatted(free, Broker.ALL_THREADS_ABI);
+            } else if (filtered && ConfinementMode.of(own) != ConfinementMode.OFF) {
+                ArgumentFilter.install();
+            }
+        } catch (LinuxException e) {
+            lack = e.getMessage();
+        }
+        leaveUnconfined(String.valueOf(lack));
+    }
+
+    /**
+     * Installs only the system call filter.
+     *
+     * @param reason a clause
+     * @throws CommandException if the mode is strict
+     */
+    public static void leaveUnconfined(String reason) {
+        refuseIfStrict(reason);
+        drop();
+        level = "off: " + reason;
+    }
+
+    private static void refuseIfStrict(@Nullable String reason) {
+        if (reason != null && isStrict()) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "cannot confine the VM's process: %s; change that, or unset QUEZTL_CONFINE=strict."
+                            .formatted(reason));
+        }
+    }
+
+    /** Describes how far this process is confined; null before {@link #confine}. */
+    public static @Nullable String level() {
+        return level;
     }
 }

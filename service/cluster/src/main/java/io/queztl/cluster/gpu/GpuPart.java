@@ -1,12 +1,12 @@
 package io.queztl.cluster.gpu;
 
-import io.queztl.cluster.member.LendingSocket;
 import io.queztl.api.cluster.GpuLending;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.base.tls.Identity;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.ClusterPart;
+import io.queztl.cluster.member.LendingSocket;
 import io.queztl.cluster.member.LentProcesses;
 import io.queztl.cluster.state.ClusterState;
 import java.io.IOException;
@@ -17,14 +17,15 @@ public final class GpuPart implements ClusterPart, GpuLending {
 
     private final Cluster cluster;
     private final LentProcesses processes;
-private final LendingSocket socket;
+    private final LendingSocket socket;
 
     /** Adds the service. */
     @SuppressWarnings("this-escape") // the last statements
     public GpuPart(Cluster cluster) {
         this.cluster = cluster;
         processes = new LentProcesses(cluster, "its GPU");
-        cluster.peerServer().add(GpuLending.class, this); socket = new LendingSocket(cluster, SOCKET, GpuLending.class, this);
+        cluster.peerServer().add(GpuLending.class, this);
+        socket = new LendingSocket(cluster, SOCKET, GpuLending.class, this);
     }
 
     @Override
@@ -53,7 +54,8 @@ private final LendingSocket socket;
     public void reconcile(ClusterState state) {}
 
     @Override
-    public void close() { socket.close();
+    public void close() {
+        socket.close();
         cluster.peerServer().remove(GpuLending.class);
     }
 }

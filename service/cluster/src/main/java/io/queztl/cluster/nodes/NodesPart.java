@@ -1,6 +1,5 @@
 package io.queztl.cluster.nodes;
 
-import io.queztl.cluster.member.LendingSocket;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.cluster.NodeLending;
 import io.queztl.base.CommandException;
@@ -9,6 +8,7 @@ import io.queztl.base.QueztlVersion;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.ClusterPart;
+import io.queztl.cluster.member.LendingSocket;
 import io.queztl.cluster.member.LentProcesses;
 import io.queztl.cluster.member.NodeHealth;
 import io.queztl.cluster.state.ClusterState;
@@ -27,7 +27,7 @@ import java.util.concurrent.Future;
 public final class NodesPart implements ClusterPart, NodeLending {
     private final Cluster cluster;
     private final LentProcesses processes;
-private final LendingSocket socket;
+    private final LendingSocket socket;
 
     private record Candidate(String name, long freeBytes) {}
 
@@ -36,7 +36,8 @@ private final LendingSocket socket;
     public NodesPart(Cluster cluster) {
         this.cluster = cluster;
         processes = new LentProcesses(cluster, "its CPUs and memory");
-        cluster.peerServer().add(NodeLending.class, this); socket = new LendingSocket(cluster, SOCKET, NodeLending.class, this);
+        cluster.peerServer().add(NodeLending.class, this);
+        socket = new LendingSocket(cluster, SOCKET, NodeLending.class, this);
     }
 
     @Override
@@ -113,7 +114,8 @@ private final LendingSocket socket;
     public void reconcile(ClusterState state) {}
 
     @Override
-    public void close() { socket.close();
+    public void close() {
+        socket.close();
         cluster.peerServer().remove(NodeLending.class);
     }
 }

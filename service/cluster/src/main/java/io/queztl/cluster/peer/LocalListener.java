@@ -33,10 +33,11 @@ public final class LocalListener implements AutoCloseable {
      * killed daemon.
      */
     public static LocalListener open(Home home, RpcServer server) throws IOException {
-        return open(DaemonClient.rpcSocket(home), server); }
+        return open(DaemonClient.rpcSocket(home), server);
+    }
 
-/** Listens on another socket of the daemon. */
-public static LocalListener open(Path socket, RpcServer server) throws IOException {
+    /** Listens on another socket of the daemon. */
+    public static LocalListener open(Path socket, RpcServer server) throws IOException {
         Files.deleteIfExists(socket);
         ServerSocketChannel channel = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
         try {

@@ -7,6 +7,7 @@ import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
 import io.queztl.guests.oci.ImageFolder.Name;
 import io.queztl.guests.registry.ImageErrors;
+import io.queztl.linux.AccessRules;
 import io.queztl.store.snapshot.WarmStore;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -65,6 +66,12 @@ final class ImageCatalog {
     }
 
     // ---- reading
+
+    /** Lets a confined runner {@link #find} names. */
+    void allowNames(AccessRules rules) {
+        rules.allow(AccessRules.READ, own.root(), "names")
+                .allow(AccessRules.READ, pulled.root(), "names");
+    }
 
     /** The entry of a name, or null. */
     @Nullable Entry find(String reference) {

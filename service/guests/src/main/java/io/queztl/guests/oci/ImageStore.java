@@ -16,6 +16,7 @@ import io.queztl.guests.registry.RegistryLogin;
 import io.queztl.guests.registry.RetryPolicy;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageFormat;
+import io.queztl.linux.AccessRules;
 import io.queztl.linux.DurableFiles;
 import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
@@ -424,6 +425,14 @@ public final class ImageStore {
             return entry == null ? null : entry.image();
         } catch (IOException e) {
             return null;
+        }
+    }
+
+    /** Lets a confined runner look up an image and read its files. */
+    public void allowMetadata(AccessRules rules, ImageReference reference) {
+        if (find(reference) instanceof Image image) {
+            rules.allow(AccessRules.READ, image.disk().resolveSibling("."));
+            catalog.allowNames(rules);
         }
     }
 

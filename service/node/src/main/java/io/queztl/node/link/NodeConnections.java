@@ -1,11 +1,11 @@
 package io.queztl.node.link;
 
-import io.queztl.linux.PendingConnections;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.base.tls.Identity;
 import io.queztl.base.tls.MutualTls;
 import io.queztl.base.tls.TlsConnection;
 import io.queztl.devices.net.Uplink;
+import io.queztl.linux.PendingConnections;
 import io.queztl.store.network.NetworkPlan;
 import java.io.IOException;
 import java.net.ServerSocket;
@@ -15,7 +15,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -164,7 +163,8 @@ final class NodeConnections implements AutoCloseable {
             while (!socket.isClosed()) {
                 try {
                     Socket tcp = socket.accept();
-                    handshakes.add(tcp); Thread.ofPlatform().daemon().name("queztl-link-in").start(() -> serve(tcp));
+                    handshakes.add(tcp);
+                    Thread.ofPlatform().daemon().name("queztl-link-in").start(() -> serve(tcp));
                 } catch (IOException e) {
                     Thread.sleep(FIRST_RETRY_MILLIS); // closed, or out of file descriptors
                 }

@@ -1,12 +1,12 @@
 package io.queztl.node.migration;
 
-import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.cluster.DrainResult;
 import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.cluster.MigrationProgress;
 import io.queztl.api.cluster.MigrationResult;
 import io.queztl.api.cluster.MigrationService;
 import io.queztl.api.cluster.MigrationTicket;
+import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.control.Operation;
 import io.queztl.api.migration.ListenRange;
 import io.queztl.api.migration.MigrationIds;
@@ -154,7 +154,9 @@ public final class LocalMigrations implements MigrationService {
                                 source.revision(),
                                 ticket,
                                 loopback.host(),
-                                port, anchorPorts(), options,
+                                port,
+                                anchorPorts(),
+                                options,
                                 List.of()));
                 return id;
             } catch (CommandException e) {
@@ -253,10 +255,15 @@ public final class LocalMigrations implements MigrationService {
         return daemon.get();
     }
 
-/** A member uses its node's address even within the node, since the next migration may leave it. */
-private ListenRange anchorPorts() {
-if (!(MemberFile.withoutKey(home) instanceof MemberFile member)) { return ListenRange.LOOPBACK; }
-NodeAddress address = member.address();
-return new ListenRange(address.host(), address.firstMigrationPort(), address.lastMigrationPort());
-}
+    /**
+     * A member uses its node's address even within the node, since the next migration may leave it.
+     */
+    private ListenRange anchorPorts() {
+        if (!(MemberFile.withoutKey(home) instanceof MemberFile member)) {
+            return ListenRange.LOOPBACK;
+        }
+        NodeAddress address = member.address();
+        return new ListenRange(
+                address.host(), address.firstMigrationPort(), address.lastMigrationPort());
+    }
 }

@@ -1,13 +1,10 @@
 package io.queztl.runner.anchor;
 
-import io.queztl.api.cluster.NodeAddress;
-import io.queztl.api.migration.ListenRange;
 import io.queztl.base.DebugLog;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.ShutdownHook;
 import io.queztl.devices.net.migration.NetworkSource;
 import io.queztl.linux.DescriptorSocket;
-import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.Anchors;
 import io.queztl.store.vm.CappedLog;
 import java.io.IOException;
@@ -32,8 +29,6 @@ public final class AnchorProcess {
         this.vmId = vmId;
         this.vmName = vmName;
     }
-
-    
 
     /** Starts to relay. The node lists the anchor when this returns. */
     void start(NetworkSource source, Duration linger) {

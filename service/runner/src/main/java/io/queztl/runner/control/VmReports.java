@@ -3,6 +3,7 @@ package io.queztl.runner.control;
 import io.queztl.api.control.ControlException;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.StatisticsReport;
+import io.queztl.base.process.Privileges;
 import io.queztl.machine.compute.ComputeService;
 import io.queztl.machine.node.Distribution;
 import io.queztl.machine.time.TrafficMeter;
@@ -53,7 +54,8 @@ final class VmReports {
                     vm.summary().image(),
                     vm.summary().command(),
                     vm.accelerator().name(),
-                    vm.accelerator().reason());
+                    vm.accelerator().reason(),
+                    Privileges.level());
         }
     }
 

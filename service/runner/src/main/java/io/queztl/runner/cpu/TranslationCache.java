@@ -5,6 +5,7 @@ import io.queztl.base.DebugLog;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.FileIdentity;
 import io.queztl.base.files.Home;
+import io.queztl.base.process.Privileges;
 import io.queztl.emulator.TranslatedCode;
 import io.queztl.store.snapshot.WarmStore;
 import java.io.IOException;
@@ -60,17 +61,25 @@ public final class TranslationCache implements AutoCloseable {
     /** For the one VM of an accelerator. */
     public TranslationCache(Home home, SelectedAccelerator accelerator) {
         store = new WarmStore(CacheFolder.of(home));
-        code = accelerator.translatedCode();
+        code = Privileges.isStrict() ? null : accelerator.translatedCode();
     }
 
-    /** To be called when the vCPUs have their state, and are not running. */
-    public void load() {
+    /**
+     * To be called when the vCPUs have their state, and are not running.
+     *
+     * @param rehearsal a process that is not confined must not run code that confined ones have
+     *     written
+     */
+    public void load(boolean rehearsal) {
         TranslatedCode own = code;
         if (own == null) {
             return;
         }
         try {
-            String key = "translations\n" + FileIdentity.ofProgram() + own.start();
+            String key =
+                    (rehearsal ? "rehearsed translations\n" : WarmStore.SHARED_CODE)
+                            + FileIdentity.ofProgram()
+                            + own.start();
             CountDownLatch done = new CountDownLatch(1);
             Thread.ofPlatform()
                     .daemon()

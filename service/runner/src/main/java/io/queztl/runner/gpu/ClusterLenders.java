@@ -22,7 +22,6 @@ public final class ClusterLenders implements Lenders {
 
     private final Home home;
     private final long memoryBytes;
-    
 
     /**
      * Prepares it for a VM's GPU.
@@ -34,7 +33,7 @@ public final class ClusterLenders implements Lenders {
             throw MemberFile.notAMember();
         }
         this.home = home;
-        
+
         memoryBytes = gpu.memoryBytes();
     }
 

@@ -1,23 +1,19 @@
 package io.queztl.runner.lending;
 
-import io.queztl.base.files.RuntimeFolder;
-import io.queztl.linux.ListenAddress;
-import java.nio.channels.SocketChannel;
-import java.net.UnixDomainSocketAddress;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.rpc.RpcClient;
 import io.queztl.api.rpc.RpcConnection;
 import io.queztl.base.files.Home;
+import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.RecordJson;
-import io.queztl.base.tls.Identity;
-import io.queztl.base.tls.MutualTls;
-import io.queztl.store.cluster.MemberFile;
+import io.queztl.linux.ListenAddress;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.BindException;
-import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
 
@@ -29,8 +25,11 @@ public final class Lending {
 
     /** Returns a client of this node's daemon, for a VM that borrows from other members. */
     public static RpcClient daemon(Home home, String socket) {
-UnixDomainSocketAddress address = UnixDomainSocketAddress.of(RuntimeFolder.of(home).path().resolve(socket));
-return new RpcClient(home, "this node's daemon", _ -> RpcConnection.over(SocketChannel.open(address))); }
+        UnixDomainSocketAddress address =
+                UnixDomainSocketAddress.of(RuntimeFolder.of(home).path().resolve(socket));
+        return new RpcClient(
+                home, "this node's daemon", _ -> RpcConnection.over(SocketChannel.open(address)));
+    }
 
     /** Reads what the daemon has written to the standard input of a lent process. */
     public static <T> T terms(Class<T> type, InputStream in) throws IOException {

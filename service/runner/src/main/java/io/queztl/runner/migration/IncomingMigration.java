@@ -38,6 +38,7 @@ import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
@@ -100,6 +101,11 @@ public final class IncomingMigration implements VmSource, AutoCloseable {
     /** Loads and compiles the code of the connection. */
     public static void warmUp() {
         MigrationSockets.warmUp();
+    }
+
+    /** The names of the volumes that it fills. */
+    public List<String> copiedVolumes() {
+        return request.copiedVolumes();
     }
 
     /** The port that it listens on. */

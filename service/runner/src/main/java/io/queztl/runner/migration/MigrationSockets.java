@@ -1,7 +1,5 @@
 package io.queztl.runner.migration;
 
-import io.queztl.linux.PendingConnections;
-import io.queztl.linux.ListenAddress;
 import io.queztl.api.cluster.MigrationTicket;
 import io.queztl.api.migration.ListenRange;
 import io.queztl.api.migration.SendRequest;
@@ -12,14 +10,14 @@ import io.queztl.base.tls.Identity;
 import io.queztl.base.tls.MutualTls;
 import io.queztl.base.tls.TlsConnection;
 import io.queztl.emulator.jvm.CipherIntrinsics;
+import io.queztl.linux.ListenAddress;
+import io.queztl.linux.PendingConnections;
 import io.queztl.vmm.migration.MigrationConnection;
 import java.io.IOException;
-import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -172,8 +170,6 @@ final class MigrationSockets {
                 DebugLog.ended(MigrationSockets.class, "a connection to a migration's target", e);
             }
         }
-
-        
 
         /**
          * Waits for a connection of the source.

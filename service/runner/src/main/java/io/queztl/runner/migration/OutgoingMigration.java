@@ -6,6 +6,7 @@ import io.queztl.api.migration.SendRequest;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.Checkpoints;
 import io.queztl.machine.compute.ComputeService;
 import io.queztl.runner.anchor.AnchorProcess;
@@ -80,6 +81,9 @@ final class OutgoingMigration {
     void start() throws IOException {
         if (!request.sameNode()) {
             vm.lock().vm().place(new Place(request.ticket().epoch(), Place.State.LEAVING, id()));
+        } else {
+            // Takes up the grant to connect to this name, which the target is about to take.
+            boolean _ = RuntimeFolder.of(vm.home()).isInUse(vm.name());
         }
         thread.start();
     }

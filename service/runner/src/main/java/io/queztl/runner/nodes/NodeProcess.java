@@ -12,12 +12,14 @@ import io.queztl.dsm.transport.UcxWire;
 import io.queztl.dsm.transport.Wire;
 import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.emulator.jvm.CipherIntrinsics;
+import io.queztl.linux.AccessRules;
 import io.queztl.runner.lending.Lending;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
 import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
@@ -38,7 +40,9 @@ public final class NodeProcess {
             }
             OpenJars.holdSoon();
             Privileges.ofCommand(home);
-            Privileges.drop();
+            Privileges.confine(
+                    rules -> rules.allowDirectly(AccessRules.CHANGE, Path.of("/dev/infiniband")),
+                    false);
             node.run();
             return 0;
         } catch (IOException | InterruptedException | RuntimeException e) {

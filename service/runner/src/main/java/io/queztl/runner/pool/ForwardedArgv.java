@@ -42,6 +42,8 @@ final class ForwardedArgv {
                     "QUEZTL_CEPH_TIMEOUT",
                     "QUEZTL_ACCEL",
                     "QUEZTL_SECCOMP",
+                    "QUEZTL_CONFINE",
+                    "QUEZTL_CONFINE_ALLOW",
                     "QUEZTL_AOT");
 
     private ForwardedArgv() {}

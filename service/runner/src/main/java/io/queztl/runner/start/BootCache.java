@@ -8,6 +8,7 @@ import io.queztl.base.DebugLog;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.FileIdentity;
 import io.queztl.base.files.Home;
+import io.queztl.base.process.Privileges;
 import io.queztl.guests.debian.DebianImage;
 import io.queztl.guests.kernel.KernelCommandLine;
 import io.queztl.linux.BootClock;
@@ -56,6 +57,7 @@ public final class BootCache {
 
     private CompletableFuture<Boolean> intact = CompletableFuture.completedFuture(false);
     private volatile boolean written;
+    private volatile @Nullable String fixedKey;
 
     private BootCache(Home home, VmSpec spec, String accelerator, Guest.@Nullable Image image) {
         this.home = home;
@@ -94,8 +96,23 @@ public final class BootCache {
         return linux != null && !linux.cold() && Preboot.supports(home, spec);
     }
 
+    /**
+     * Returns the {@link #key}, and keeps it: a confined process cannot read what it is made from.
+     */
+    public @Nullable String fixKey() {
+        try {
+            fixedKey = key();
+        } catch (IOException | CommandException e) {
+            DebugLog.ended(BootCache.class, "the caching of a booted guest", e);
+        }
+        return fixedKey;
+    }
+
     /** Describes all that the guest is built from; null if its files are not fetched yet. */
     public @Nullable String key() throws IOException {
+        if (fixedKey != null) {
+            return fixedKey;
+        }
         Guest.Linux linux =
                 spec.guest() instanceof Guest.Distro distro
                         ? distro.linux()
@@ -244,6 +261,8 @@ public final class BootCache {
                         captured.run();
                     }
                 };
+        // In strict mode the guest gets its command only when the entry is out of its reach.
+        Runnable early = Privileges.isStrict() ? () -> {} : once;
         try {
             String key = key();
             // If the files have changed since the lookup, it is unknown which the guest booted.
@@ -252,9 +271,9 @@ public final class BootCache {
                         key,
                         folder -> {
                             if (image == null && !(spec.guest() instanceof Guest.Distro)) {
-                                machine.keep(folder, once);
+                                machine.keep(folder, early);
                             } else {
-                                machine.keepWithDisks(folder, once);
+                                machine.keepWithDisks(folder, early);
                             }
                             written = true;
                         });

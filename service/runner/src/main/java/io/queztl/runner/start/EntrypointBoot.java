@@ -132,7 +132,8 @@ public final class EntrypointBoot {
             }
             Thread.sleep(POLL_MILLIS);
         }
-        if (warmUps > 0) {
+        // They run the image's shell before the process is confined.
+        if (warmUps > 0 && !Privileges.isStrict()) {
             warmUp(agent, warmUps);
             IdleMemory.release(accelerator::dropCold, vm::trim);
             warmUp(agent, 2);

@@ -88,6 +88,11 @@ public final class StartContext implements AutoCloseable {
         return lock == null ? null : lock.vm().folder();
     }
 
+    /** Whether this is the second attempt, after the guest has failed under KVM. */
+    public boolean followsKvmFailure() {
+        return history.cpu() == null && history.software() != null;
+    }
+
     Consumer<String> progress() {
         return progress;
     }

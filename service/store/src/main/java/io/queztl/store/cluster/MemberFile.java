@@ -1,8 +1,5 @@
 package io.queztl.store.cluster;
 
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
-import java.util.regex.Pattern;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
@@ -13,10 +10,13 @@ import io.queztl.base.json.RecordJson;
 import io.queztl.base.tls.Identity;
 import io.queztl.linux.DurableFiles;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,8 +31,8 @@ public record MemberFile(
     public static final int VERSION = 1;
 
     private static final String FILE = "member.json";
-private static final int MAX_BYTES = 16 << 10;
-private static final Pattern BEFORE_KEY = Pattern.compile("\"key\"\\s*:\\s*\"$");
+    private static final int MAX_BYTES = 16 << 10;
+    private static final Pattern BEFORE_KEY = Pattern.compile("\"key\"\\s*:\\s*\"$");
 
     /** Returns the private folder for all of a node's cluster files. */
     public static Path folder(Home home) {
@@ -54,32 +54,42 @@ private static final Pattern BEFORE_KEY = Pattern.compile("\"key\"\\s*:\\s*\"$")
      *
      * @throws CommandException if the file is damaged
      */
-    public static @Nullable MemberFile read(Home home) { return read(home, true); }
+    public static @Nullable MemberFile read(Home home) {
+        return read(home, true);
+    }
 
-/** Like {@link #read}, with a blank key: for a process that may run a guest, and must not have it in memory. */
-public static @Nullable MemberFile withoutKey(Home home) { return read(home, false); }
+    /**
+     * Like {@link #read}, with a blank key: for a process that may run a guest, and must not have
+     * it in memory.
+     */
+    public static @Nullable MemberFile withoutKey(Home home) {
+        return read(home, false);
+    }
 
-private static String blanked(Path file) throws IOException {
-try (FileChannel channel = FileChannel.open(file)) {
-// Neither the JDK nor the garbage collector copies a direct buffer.
-ByteBuffer bytes = ByteBuffer.allocateDirect(MAX_BYTES);
-while (channel.read(bytes) > 0) {}
-StringBuilder text = new StringBuilder();
-boolean secret = false;
-for (int i = 0; i < bytes.position(); i++) {
-char next = (char) (bytes.get(i) & 0xff);
-bytes.put(i, (byte) 0);
-if (!secret || next == '"') {
-text.append(next);
-secret = next == '"' && BEFORE_KEY.matcher(text).find();
-} }
-return text.toString();
-} }
+    private static String blanked(Path file) throws IOException {
+        try (FileChannel channel = FileChannel.open(file)) {
+            // Neither the JDK nor the garbage collector copies a direct buffer.
+            ByteBuffer bytes = ByteBuffer.allocateDirect(MAX_BYTES);
+            while (channel.read(bytes) > 0) {}
+            StringBuilder text = new StringBuilder();
+            boolean secret = false;
+            for (int i = 0; i < bytes.position(); i++) {
+                char next = (char) (bytes.get(i) & 0xff);
+                bytes.put(i, (byte) 0);
+                if (!secret || next == '"') {
+                    text.append(next);
+                    secret = next == '"' && BEFORE_KEY.matcher(text).find();
+                }
+            }
+            return text.toString();
+        }
+    }
 
-private static @Nullable MemberFile read(Home home, boolean withKey) {
+    private static @Nullable MemberFile read(Home home, boolean withKey) {
         Path file = folder(home).resolve(FILE);
         try {
-            if (!(Json.parse(withKey ? Files.readString(file) : blanked(file)) instanceof Map<?, ?> members)
+            if (!(Json.parse(withKey ? Files.readString(file) : blanked(file))
+                            instanceof Map<?, ?> members)
                     || !Long.valueOf(VERSION).equals(members.get("version"))) {
                 throw new IOException("it is not of version " + VERSION);
             }

@@ -143,7 +143,13 @@ public final class PoolKey {
         for (String name : List.of("HOME", "XDG_CACHE_HOME", "XDG_DATA_HOME", "QUEZTL_ACCEL")) {
             parts.add(home.environment().getOrDefault(name, ""));
         }
-        for (String name : List.of("CEPH_CONF", "CEPH_ARGS", "CEPH_KEYRING")) {
+        for (String name :
+                List.of(
+                        "CEPH_CONF",
+                        "CEPH_ARGS",
+                        "CEPH_KEYRING",
+                        "QUEZTL_CONFINE",
+                        "QUEZTL_CONFINE_ALLOW")) {
             if (home.environment().get(name) instanceof String value) {
                 // Not the value itself, which may hold a key.
                 parts.add(name + " " + value.hashCode());

@@ -6,7 +6,9 @@ import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
+import io.queztl.linux.AccessRules;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.FileStatus;
 import io.queztl.linux.HostFile;
 import io.queztl.linux.LinuxException;
 import io.queztl.linux.Names;
@@ -154,6 +156,21 @@ public final class SnapshotStore {
             work.fill(folder.resolve(name));
         } finally {
             CacheFolder.delete(folder);
+        }
+    }
+
+    /** Lets a confined runner {@link #make} snapshots, and read those. */
+    public void allowNew(AccessRules rules) {
+        WorkFolder.allowNew(rules, root, NEW);
+        rules.allow(AccessRules.PUBLISH, root, "*");
+    }
+
+    /** Deletes what killed processes have left, which a confined runner cannot. */
+    public void clean() {
+        try {
+            WorkFolder.clean(root, NEW);
+        } catch (IOException e) {
+            // Leftovers waste space, but are harmless.
         }
     }
 
@@ -305,7 +322,7 @@ public final class SnapshotStore {
             }
             return bytes;
         } catch (LinuxException e) {
-            return 0;
+            return FileStatus.allocatedBytes(file); // a confined runner cannot open it
         }
     }
 }

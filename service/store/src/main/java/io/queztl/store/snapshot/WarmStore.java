@@ -2,10 +2,12 @@ package io.queztl.store.snapshot;
 
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.WorkFolder;
+import io.queztl.linux.AccessRules;
 import io.queztl.linux.DurableFiles;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -15,6 +17,8 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -38,6 +42,14 @@ public final class WarmStore {
     /** The free space that adding an entry requires. */
     private static final long FREE_BYTES = 1L << 30;
 
+    /** How the keys of the translations begin that all runners share. */
+    public static final String SHARED_CODE = "translations\n";
+
+    private static final String CODE_SUFFIX = "-code";
+
+    /** The keys of the entries that this process is writing. */
+    private static final Set<String> WRITING = ConcurrentHashMap.newKeySet();
+
     private final CacheFolder cache;
 
     /** Opens the store in a cache folder. */
@@ -52,7 +64,30 @@ public final class WarmStore {
     private static String name(String text) {
         CRC32C sum = new CRC32C();
         sum.update(text.getBytes(StandardCharsets.UTF_8));
-        return Long.toHexString(sum.getValue());
+        return Long.toHexString(sum.getValue()) + (text.startsWith(SHARED_CODE) ? CODE_SUFFIX : "");
+    }
+
+    /**
+     * Lets a confined runner evict entries, and complete those that it is writing.
+     *
+     * @param key of a further entry that it may add, or null
+     * @param code whether it may change the shared translations
+     */
+    public void allow(AccessRules rules, @Nullable String key, boolean code) {
+        Path root = cache.root().resolve("warm");
+        WorkFolder.allowNew(rules, root, NEW);
+        rules.allow(AccessRules.DELETE, root, "*")
+                .allow(AccessRules.WRITE, root, NEW + "*.lock")
+                .allow(AccessRules.READ, root, "*/" + TEXT);
+        for (String each : WRITING) {
+            rules.allow(AccessRules.PUBLISH, root.resolve(name(each)));
+        }
+        if (key != null) {
+            rules.allow(AccessRules.PUBLISH, root.resolve(name(key)));
+        }
+        if (code) {
+            rules.allow(AccessRules.CHANGE | AccessRules.PUBLISH, root, "*" + CODE_SUFFIX);
+        }
     }
 
     /**
@@ -68,7 +103,11 @@ public final class WarmStore {
             if (!Files.readString(made).equals(text)) {
                 return null;
             }
-            Files.setLastModifiedTime(made, FileTime.from(Instant.now()));
+            try {
+                Files.setLastModifiedTime(made, FileTime.from(Instant.now()));
+            } catch (AccessDeniedException e) {
+                // A confined runner only checks that the entry exists.
+            }
             return found.resolve(MACHINE);
         } catch (IOException e) {
             return null;
@@ -85,6 +124,7 @@ public final class WarmStore {
             throws E, IOException, InterruptedException {
         Path root = root();
         Path folder = WorkFolder.make(root, NEW);
+        WRITING.add(text);
         try {
             if (root.toFile().getUsableSpace() < FREE_BYTES) {
                 throw new IOException("not enough free space in " + root);
@@ -98,6 +138,7 @@ public final class WarmStore {
                 DurableFiles.publish(part, target);
             }
         } finally {
+            WRITING.remove(text);
             CacheFolder.delete(folder);
         }
         shrink(MOST_BYTES);

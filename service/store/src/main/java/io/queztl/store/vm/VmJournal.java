@@ -11,6 +11,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -115,7 +116,11 @@ public final class VmJournal {
         Path file = root.resolve(FILE);
         try {
             if (Files.exists(file) && Files.size(file) > LONG) {
-                Files.move(file, root.resolve(EARLIER), StandardCopyOption.REPLACE_EXISTING);
+                try {
+                    Files.move(file, root.resolve(EARLIER), StandardCopyOption.REPLACE_EXISTING);
+                } catch (AccessDeniedException e) {
+                    // A confined runner leaves that to the next command.
+                }
             }
             try (FileChannel channel =
                     FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.APPEND)) {

@@ -16,6 +16,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -162,6 +163,13 @@ public final class VmLock implements AutoCloseable {
     private static void repair(Path folder) {
         if (Files.isDirectory(folder.resolve(LOCK))) {
             CacheFolder.delete(folder.resolve(LOCK));
+        }
+    }
+
+    /** Returns the folders that this process has locked. */
+    static List<Path> held() {
+        synchronized (HELD) {
+            return List.copyOf(HELD);
         }
     }
 

@@ -62,7 +62,7 @@ public class AnchorTest extends OwnFoldersFixture {
                 }
             }
         }
-        return all.toString();
+        return all.toString().replace("memfd:queztl-confine.so", "a library");
     }
 
     @Test

@@ -380,4 +380,9 @@ public final class MigratableImage implements DiskImage {
             image.close();
         }
     }
+
+    /** Whether its files are open. */
+    public boolean isAttached() {
+        return attached != null;
+    }
 }

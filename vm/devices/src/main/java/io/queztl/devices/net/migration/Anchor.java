@@ -1,12 +1,11 @@
 package io.queztl.devices.net.migration;
 
-import io.queztl.linux.PendingConnections;
 import io.queztl.linux.ListenAddress;
+import io.queztl.linux.PendingConnections;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.NetworkInterface;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.util.List;
@@ -24,7 +23,7 @@ final class Anchor implements AutoCloseable {
     private final RelayTransport transport;
     private final List<AnchoredInterface> interfaces;
     private final Semaphore slots = new Semaphore(MAX_CONNECTIONS);
-private final PendingConnections handshakes = new PendingConnections(MAX_CONNECTIONS);
+    private final PendingConnections handshakes = new PendingConnections(MAX_CONNECTIONS);
 
     /**
      * Listens on the first free port of the range.
@@ -75,7 +74,8 @@ private final PendingConnections handshakes = new PendingConnections(MAX_CONNECT
     private void acceptOne() throws InterruptedException {
         try {
             Socket socket = server.accept();
-            handshakes.add(socket); Thread.ofPlatform().daemon().name("queztl-relay-in").start(() -> serve(socket));
+            handshakes.add(socket);
+            Thread.ofPlatform().daemon().name("queztl-relay-in").start(() -> serve(socket));
         } catch (IOException e) {
             Thread.sleep(ACCEPT_PAUSE_MILLIS); // closed, or out of file descriptors
         }
@@ -86,7 +86,14 @@ private final PendingConnections handshakes = new PendingConnections(MAX_CONNECT
             RelayConnection connection =
                     new RelayConnection(transport.accept(socket, address.key()));
             long index = connection.readHello();
-            handshakes.remove(socket); if (index >= 0 && index < interfaces.size() && slots.tryAcquire()) { try { interfaces.get((int) index).serve(connection, index); } finally { slots.release(); } }
+            handshakes.remove(socket);
+            if (index >= 0 && index < interfaces.size() && slots.tryAcquire()) {
+                try {
+                    interfaces.get((int) index).serve(connection, index);
+                } finally {
+                    slots.release();
+                }
+            }
         } catch (IOException | InterruptedException e) {
             // A stranger, or a process that no longer runs the VM.
         } finally {

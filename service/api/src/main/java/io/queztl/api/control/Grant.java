@@ -1,0 +1,101 @@
+package io.queztl.api.control;
+
+import static io.queztl.linux.AccessRules.CHANGE;
+import static io.queztl.linux.AccessRules.CONNECT;
+import static io.queztl.linux.AccessRules.KEEP;
+import static io.queztl.linux.AccessRules.LISTEN;
+import static io.queztl.linux.AccessRules.NEW;
+import static io.queztl.linux.AccessRules.OWN;
+
+import io.queztl.base.DebugLog;
+import io.queztl.base.files.RuntimeFolder;
+import io.queztl.linux.AccessRules;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a confined runner may do only while a client waits for its answer. The client writes the
+ * rules to a locked file, where the runner's broker finds them ({@code
+ * docs/inside/confinement.md}).
+ */
+final class Grant implements AutoCloseable {
+    private @Nullable Path file;
+    private @Nullable FileChannel channel;
+
+    /** Grants what a request needs. If that fails, a confined runner reports the refusal. */
+    Grant(RuntimeFolder sockets, String vm, String command, Map<String, ?> arguments) {
+        try {
+            if (rules(sockets, vm, command, arguments) instanceof AccessRules rules) {
+                // A temporary file's random name would cost the start of SecureRandom.
+                Path made =
+                        Files.createDirectories(sockets.grants())
+                                .resolve(vm + "-" + System.nanoTime());
+                channel =
+                        FileChannel.open(
+                                made, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
+                file = made;
+                channel.lock();
+                channel.write(ByteBuffer.wrap(rules.encode()));
+            }
+        } catch (IOException | InvalidPathException e) {
+            DebugLog.ended(Grant.class, "a grant to a VM", e);
+        }
+    }
+
+    private static @Nullable AccessRules rules(
+            RuntimeFolder sockets, String vm, String command, Map<String, ?> arguments) {
+        return switch (command) {
+            case "fork" ->
+                    to(sockets, vm)
+                            .allowName(NEW, Path.of(String.valueOf(arguments.get("folder"))), "");
+            case "disk copy" -> {
+                String copy = String.valueOf(arguments.get("file"));
+                yield to(sockets, vm)
+                        .allowName(NEW, Path.of(copy), "")
+                        .allowName(NEW, Path.of(copy.replaceFirst("\\.qcow2$", "")), ".base.*");
+            }
+            case "limit", "size", "network disconnect" ->
+                    arguments.values().stream().anyMatch(Objects::nonNull)
+                            ? toDescribe(sockets, vm)
+                            : null;
+            case "network connect" ->
+                    toDescribe(sockets, vm)
+                            .allow(
+                                    CHANGE | CONNECT | LISTEN | KEEP,
+                                    sockets.path().resolve("networks"),
+                                    "*");
+            // The source forwards late requests to the target, which has its name by then.
+            case "migration send" ->
+                    to(sockets, vm).allowName(CONNECT | KEEP, sockets.socket(vm), "");
+            default -> null;
+        };
+    }
+
+    /** The first rule names the socket, and so the runner. */
+    private static AccessRules to(RuntimeFolder sockets, String vm) {
+        return new AccessRules().allowName(OWN, sockets.socket(vm), "");
+    }
+
+    private static AccessRules toDescribe(RuntimeFolder sockets, String vm) {
+        return to(sockets, vm).allow(AccessRules.ON_REQUEST, Path.of("/"));
+    }
+
+    @Override
+    public void close() {
+        try (FileChannel _ = channel) {
+            if (file != null) {
+                Files.deleteIfExists(file);
+            }
+        } catch (IOException e) {
+            DebugLog.ended(Grant.class, "a grant to a VM", e);
+        }
+    }
+}

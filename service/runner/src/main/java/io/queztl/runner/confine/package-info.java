@@ -1,0 +1,2 @@
+/** Derives the rules that confine a runner from its VM. */
+package io.queztl.runner.confine;

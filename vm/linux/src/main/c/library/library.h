@@ -1,0 +1,29 @@
+/* The library that a confined JVM loads. It enforces nothing: the kernel and the broker do. */
+#ifndef LIBRARY_H
+#define LIBRARY_H
+
+#include "../protocol.h"
+#include <signal.h>
+#include <string.h>
+#include <unistd.h>
+
+#define EXPORT __attribute__((visibility("default")))
+
+/* The connection to the broker once that has its rules; -1 before. */
+extern int broker;
+
+/* Returns the function that stands in for one of the C library, or null. */
+void *substitute(const char *name);
+
+/* Makes the JDK's libraries call the substitutes; returns 0 or minus errno. */
+long redirect_imports(void);
+
+/* Turns minus errno into the C library's way to fail. */
+static inline int outcome(long result)
+{
+    if (result >= 0) return result;
+    errno = -result;
+    return -1;
+}
+
+#endif
