@@ -89,6 +89,8 @@ rest /usr/lib/podman/aardvark-dns aardvark-dns
 rest /usr/lib/python3/dist-packages/docker python3-docker
 rest umoci umoci
 rest setcap libcap2-bin
+rest restic restic
+rest promtool prometheus
 long zsh zsh
 long fish fish
 long npm npm
@@ -196,11 +198,12 @@ install_from_apt() {
 }
 
 if [[ $groups == *' rest '* ]]; then
-    # Debian 12 has no Kubernetes servers, no buildx and no current Compose.
+    # Debian 12 has no Kubernetes servers, no buildx, no current Compose, and no rclone that serves S3.
     {
         has kube-apiserver || install_from_conda kubernetes kube-apiserver \
             etcd kubernetes-helm kubernetes-client=1.34 kubernetes-server=1.34
         install_from_conda docker-plugins docker-buildx docker-buildx docker-compose
+        install_from_conda s3-server rclone 'rclone>=1.65'
     } &
     trap wait EXIT
 fi

@@ -6,6 +6,7 @@
  *         [PROGRAM ARGUMENTS...]
  *   agent -a FOLDER BLOCK
  *   agent -eTAG
+ *   agent -f
  *   agent -g FOLDER
  *   agent -i PID
  *   agent -r [PATH...]
@@ -15,6 +16,7 @@
  *       standard input has from there on, in blocks of 64 KiB
  *   -b  what programs of "queztl exec" find behind those of PATH
  *   -e  raises inotify events in a shared folder for the changes that standard input lists
+ *   -f  freezes the file systems on disks, prints a line, and thaws them when its input ends
  *   -g  enlarges the ext4 file system at FOLDER to the size of its disk, which is standard input
  *   -i  is an init: reaps processes, passes signals to its child PID, and ends with that
  *   -j  programs join the container of a command that another agent starts
@@ -330,6 +332,7 @@ static int begin(int count, char **words)
     while ((file = SYS(open, "/dev/null", O_RDWR, 0)) >= 0 && file <= 2);
     if (file > 2) SYS(close, file);
     if (count == 3 && same(words[1], "-g")) return grow(words[2]);
+    if (count == 2 && same(words[1], "-f")) return freeze_file_systems();
     if (count == 2 && starts(words[1], "-e")) return replay_changes(words[1] + 2);
     if (count >= 2 && same(words[1], "-r")) return relay(words + 2, count - 2);
     if (count == 3 && same(words[1], "-i")) {

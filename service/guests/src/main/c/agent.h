@@ -110,6 +110,9 @@ int set_attributes(const char *folder, long at);
 /* events.c: returns the exit status. */
 int replay_changes(const char *tag);
 
+/* freeze.c: returns the exit status. */
+int freeze_file_systems(void);
+
 /* relay.c */
 int relay(char **paths, int count); /* of Unix sockets at these paths; without any, of TCP ports */
 void await_relays(const char *settings); /* those that the settings name */

@@ -5,6 +5,7 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
+import io.queztl.cli.backup.BackupCommands;
 import io.queztl.cli.cluster.ClusterCommands;
 import io.queztl.cli.common.CommandGroup;
 import io.queztl.cli.common.Suggestion;
@@ -149,6 +150,7 @@ public final class Cli extends CommandGroup {
             case "kernel" -> KernelCommands.line(io, home);
             case "network" -> NetworkCommands.line(io, Nodes.of(home));
             case "volume" -> VolumeCommands.line(io, home);
+            case "backup" -> BackupCommands.line(home, io);
             case "pool" -> PoolCommand.line(home, io);
             case "daemon" -> new CommandLine(new DaemonCommand(home, io));
             case "host" -> HostCommands.line(home, io);

@@ -268,10 +268,11 @@ public final class Daemon implements DaemonService {
         GroupRoutes.addTo(router, node, local.home(), tasks);
         StoreRoutes.addTo(router, node, tasks);
         SnapshotRoutes.addTo(router, node, tasks);
+        BackupRoutes.addTo(router, node, local.home(), tasks);
         EventStream.addTo(router, node);
         SocketRoutes.addTo(router, node, server);
         HostRoutes.addTo(router, node, local.home());
-        Metrics.addTo(router, node, part);
+        Metrics.addTo(router, node, local.home(), part);
         return router;
     }
 

@@ -11,6 +11,7 @@ import io.queztl.api.VmInfo;
 import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.control.Operation;
 import io.queztl.base.CommandException;
+import io.queztl.base.files.Home;
 import io.queztl.base.json.RecordJson;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -28,15 +29,17 @@ final class Metrics {
     private static final int PARALLEL = 16;
 
     private final Node node;
+    private final Home home;
     private final DaemonPart part;
 
-    private Metrics(Node node, DaemonPart part) {
+    private Metrics(Node node, Home home, DaemonPart part) {
         this.node = node;
+        this.home = home;
         this.part = part;
     }
 
-    static void addTo(Router router, Node node, DaemonPart part) {
-        Metrics all = new Metrics(node, part);
+    static void addTo(Router router, Node node, Home home, DaemonPart part) {
+        Metrics all = new Metrics(node, home, part);
         router.add("GET", "/metrics", all::scrape);
         router.add("GET", "/v1/vms/{vm}/usage", all::usage);
     }
@@ -66,6 +69,7 @@ final class Metrics {
         }
         families.states(states);
         List<MetricSnapshot> all = new ArrayList<>(families.snapshots().stream().toList());
+        all.addAll(StorageMetrics.of(home));
         ClusterStatus cluster = node.cluster().status();
         if (cluster != null) {
             all.addAll(ClusterMetrics.of(cluster, part));

@@ -4,6 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.api.VmEvent;
 import io.queztl.api.VmInfo;
+import io.queztl.api.backup.BackupInfo;
+import io.queztl.api.backup.Retention;
+import io.queztl.api.backup.ScheduleInfo;
 import io.queztl.api.cluster.DrainResult;
 import io.queztl.api.cluster.GroupEvent;
 import io.queztl.api.cluster.GroupInfo;
@@ -57,6 +60,9 @@ class ContractTest {
     static Stream<Arguments> record_hasTheMembersOfItsSchema() {
         return Stream.of(
                 Arguments.of("Vm", VmInfo.class),
+                Arguments.of("Backup", BackupInfo.class),
+                Arguments.of("BackupSchedule", ScheduleInfo.class),
+                Arguments.of("Retention", Retention.class),
                 Arguments.of("Display", Operation.DisplayState.class),
                 Arguments.of("Load", LoadHistory.Point.class),
                 Arguments.of("Event", VmEvent.class),

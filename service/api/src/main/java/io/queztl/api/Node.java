@@ -1,5 +1,6 @@
 package io.queztl.api;
 
+import io.queztl.api.backup.BackupService;
 import io.queztl.api.cluster.ClusterService;
 import io.queztl.api.cluster.MigrationService;
 import io.queztl.api.control.ExecClient;
@@ -173,6 +174,9 @@ public interface Node {
 
     /** Returns the snapshots, and the ways to restore, fork and roll back VMs. */
     SnapshotService snapshots();
+
+    /** Returns the ways to back VMs up and to restore them. */
+    BackupService backups();
 
     /** Returns the named networks. */
     NetworkService networks();

@@ -2,11 +2,13 @@ package io.queztl.cluster;
 
 import io.queztl.api.GroupService;
 import io.queztl.api.Node;
+import io.queztl.api.backup.BackupService;
 import io.queztl.api.cluster.ClusterService;
 import io.queztl.api.cluster.FailoverService;
 import io.queztl.api.cluster.Invitations;
 import io.queztl.api.cluster.MigrationService;
 import io.queztl.api.rpc.RpcServer;
+import io.queztl.cluster.backup.Backups;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.ClusterPart;
 import io.queztl.cluster.member.MemberService;
@@ -36,6 +38,7 @@ public final class ClusterHost implements AutoCloseable {
     private final MemberService members;
     private final Parts alone;
     private final Node node;
+    private final Backups backups;
     private volatile Parts joined;
     private @Nullable LocalListener listener;
 
@@ -59,6 +62,7 @@ public final class ClusterHost implements AutoCloseable {
                                 Node.class.getClassLoader(),
                                 new Class<?>[] {Node.class},
                                 (_, method, arguments) -> call(method, arguments));
+        backups = new Backups(local, node, () -> parts().membership(), log);
     }
 
     private List<ClusterPart> build(Cluster cluster) {
@@ -78,6 +82,9 @@ public final class ClusterHost implements AutoCloseable {
         Parts parts = parts();
         if (method.getReturnType() == ClusterService.class) {
             return members;
+        }
+        if (method.getReturnType() == BackupService.class) {
+            return backups;
         }
         if (method.getReturnType() == MigrationService.class) {
             return parts.migrations();
@@ -122,6 +129,7 @@ public final class ClusterHost implements AutoCloseable {
         server.add(Invitations.class, members.invitations());
         server.add(FailoverService.class, new Failovers());
         listener = LocalListener.open(local.home(), server);
+        backups.start();
     }
 
     /**
@@ -134,12 +142,15 @@ public final class ClusterHost implements AutoCloseable {
 
     /** Returns whether the daemon must not exit for idleness. */
     public synchronized boolean needed() {
-        return MemberFile.exists(local.home()) || (listener != null && listener.busy());
+        return MemberFile.exists(local.home())
+                || backups.needed()
+                || (listener != null && listener.busy());
     }
 
     @Override
     public synchronized void close() throws IOException {
-        try (members) {
+        try (members;
+                backups) {
             if (listener != null) {
                 listener.close();
             }

@@ -5,6 +5,7 @@ import io.queztl.api.NoGroups;
 import io.queztl.api.Node;
 import io.queztl.api.cluster.FailoverService;
 import io.queztl.api.cluster.MigrationService;
+import io.queztl.cluster.backup.Backups;
 import io.queztl.cluster.checkpoint.CheckpointPart;
 import io.queztl.cluster.failover.FailoverPart;
 import io.queztl.cluster.gpu.GpuPart;
@@ -29,6 +30,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param node reaches every VM that this daemon's clients can see
  * @param failovers null without a cluster
+ * @param membership likewise
  * @param all what runs in the background
  */
 record Parts(
@@ -36,6 +38,7 @@ record Parts(
         MigrationService migrations,
         GroupService groups,
         @Nullable FailoverService failovers,
+        Backups.@Nullable Membership membership,
         List<ClusterPart> all) {
     /** Returns those of a node that is in no cluster. */
     static Parts alone(LocalNode local) {
@@ -45,7 +48,7 @@ record Parts(
                         () -> {
                             throw MemberFile.notAMember();
                         });
-        return new Parts(local, migrations, new NoGroups(), null, List.of());
+        return new Parts(local, migrations, new NoGroups(), null, null, List.of());
     }
 
     /** Builds those of a member. */
@@ -74,6 +77,12 @@ record Parts(
         // Last, so that a daemon that is stopping asks for its grace first.
         all.add(new FailoverPart(cluster, checkpoints.recovery()));
 
-        return new Parts(node, migration.service(), groups.service(), view.failovers(), all);
+        return new Parts(
+                node,
+                migration.service(),
+                groups.service(),
+                view.failovers(),
+                new Backups.Membership(cluster, view::registry),
+                all);
     }
 }

@@ -12,6 +12,7 @@ import io.queztl.api.VmExit;
 import io.queztl.api.VmInfo;
 import io.queztl.api.VmRef;
 import io.queztl.api.VmUpdate;
+import io.queztl.api.backup.BackupService;
 import io.queztl.api.cluster.ClusterService;
 import io.queztl.api.cluster.MigrationService;
 import io.queztl.api.control.ControlClient;
@@ -125,6 +126,11 @@ public final class LocalNode implements Node {
     @Override
     public ImageService images() {
         return new LocalImages(home);
+    }
+
+    @Override
+    public BackupService backups() {
+        return new DaemonClient(home).service(BackupService.class);
     }
 
     @Override

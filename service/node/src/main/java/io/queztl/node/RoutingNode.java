@@ -9,6 +9,7 @@ import io.queztl.api.VmDetails;
 import io.queztl.api.VmExit;
 import io.queztl.api.VmInfo;
 import io.queztl.api.VmRef;
+import io.queztl.api.backup.BackupService;
 import io.queztl.api.cluster.ClusterService;
 import io.queztl.api.cluster.MigrationService;
 import io.queztl.api.control.Operation;
@@ -149,6 +150,11 @@ public abstract class RoutingNode implements Node {
     @Override
     public ImageService images() {
         return local.images();
+    }
+
+    @Override
+    public BackupService backups() {
+        return local.backups();
     }
 
     @Override

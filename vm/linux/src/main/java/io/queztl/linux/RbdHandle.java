@@ -1,6 +1,7 @@
 package io.queztl.linux;
 
 import static io.queztl.linux.CephFunction.*;
+import static io.queztl.linux.CephFunction.RBD_DIFF_ITERATE2;
 import static java.lang.foreign.ValueLayout.JAVA_INT;
 import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
@@ -10,6 +11,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BiConsumer;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -206,6 +208,16 @@ public final class RbdHandle implements AutoCloseable {
     public void flatten(IntConsumer percent) {
         try (RbdProgress progress = new RbdProgress(percent)) {
             RBD_FLATTEN_WITH_PROGRESS.call(handle, RbdProgress.CALLBACK, progress.key);
+        }
+    }
+
+    /**
+     * Reports the offset and length of each part of a range that may have data, also in a parent.
+     */
+    public void extents(long offset, long length, BiConsumer<Long, Long> listener) {
+        try (RbdExtents extents = new RbdExtents(listener)) {
+            RBD_DIFF_ITERATE2.call(
+                    handle, 0, offset, length, 1, 0, RbdExtents.CALLBACK, extents.key);
         }
     }
 

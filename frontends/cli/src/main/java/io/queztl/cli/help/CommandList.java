@@ -30,11 +30,12 @@ public final class CommandList {
               migrate   move a VM to another node while it runs
               group     run VMs of one image, as many as their load needs
               wait      wait for a VM to exit, and print its exit status
-            Snapshots and clones:
+            Snapshots, clones and backups:
               snapshot  save a running VM; list, export and delete snapshots
               restore   start a VM from a snapshot
               fork      start clones of a running VM
               pool      keep pre-booted VMs of an image ready for 'run'
+              backup    back VMs up to a folder or through restic, and restore them
             Control:
               pause     pause a VM
               resume    resume a paused VM

@@ -565,8 +565,12 @@ public sealed interface Operation<R extends Record> {
     /**
      * Freezes disks at one instant while the guest runs. After the answer, the client reads them
      * over the connection ({@code docs/formats/checkpoints.md}), and closing it releases them.
+     *
+     * @param freezeGuest have the agent freeze the guest's file systems for that instant
+     * @param pause keep the machine paused from that instant until the client resumes it
      */
-    record Checkpoint(List<CheckpointFile> files) implements Operation<Frozen> {
+    record Checkpoint(List<CheckpointFile> files, boolean freezeGuest, boolean pause)
+            implements Operation<Frozen> {
         /** The first one reads the tables of all disks. */
         @Override
         public int seconds() {
@@ -587,8 +591,8 @@ public sealed interface Operation<R extends Record> {
      */
     record CheckpointFile(String file, @Nullable String since, boolean overBacking) {}
 
-    /** The answer to {@link Checkpoint}. */
-    record Frozen(List<FrozenFile> files) {}
+    /** The answer to {@link Checkpoint}, with what it has done of the request. */
+    record Frozen(List<FrozenFile> files, boolean guestFrozen, boolean paused) {}
 
     /**
      * A frozen disk, or the firmware's variables.

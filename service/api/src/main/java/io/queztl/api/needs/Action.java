@@ -23,5 +23,7 @@ public enum Action {
     /** {@code --nodes}. */
     DISTRIBUTE,
     /** Running under KVM. */
-    USE_KVM
+    USE_KVM,
+    /** {@code queztl backup create}. */
+    BACK_UP
 }

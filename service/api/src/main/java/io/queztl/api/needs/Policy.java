@@ -16,50 +16,50 @@ public final class Policy {
     /** A column for each {@link Action}; a dot is {@link Verdict#YES}. */
     private static final String TABLE =
             """
-            need             snapshot fork import place send upgrade migrate ha   group nodes kvm
-            FOLDER           .        .    ask    no    no   .       ask     no   no    .     .
-            FOLDER_VOLUME    .        .    ask    no    no   .       copy    no   no    .     .
-            DISK_VOLUME      .        .    .      no    no   .       copy    copy no    .     .
-            DISK_FILE        .        .    .      no    no   .       warn    copy no    .     .
-            READ_ONLY_FILE   .        .    .      no    no   .       copy    copy no    .     .
-            BACKED_DISK      .        .    .      no    no   .       running copy no    .     .
-            BACKED_FILE      .        .    .      no    no   .       no      no   no    .     .
-            PERSISTENT_DISK  .        .    .      no    no   .       copy    no   no    .     .
-            KERNEL_FILE      .        .    .      no    no   .       copy    copy no    .     .
-            ROM_FILE         .        .    ask    no    .    .       copy    copy no    .     .
-            UEFI_VARIABLES   .        no   ask    no    no   .       warn    copy no    .     .
-            SNAPSHOT         .        .    .      no    no   .       copy    copy no    .     .
-            CEPH_DISK        no       no   .      .     .    .       .       .    no    .     .
-            UNFENCED_DISK    no       no   .      .     .    .       .       ask  no    .     .
-            REMOTE_READ_ONLY .        .    ask    no    .    .       .       .    no    .     .
-            DISK_SOCKET      .        .    ask    no    .    .       no      no   no    .     .
-            SOCKET           .        no   ask    no    .    no      no      no   no    .     .
-            RELAY            .        .    ask    no    .    no      no      no   no    .     .
-            CAPTURE          .        no   ask    no    .    no      no      no   no    .     .
-            SWITCH           .        .    ask    no    .    no      no      no   no    .     .
-            TAP              .        .    ask    no    .    no      no      no   no    .     .
-            HOST_BRIDGE      .        .    ask    no    .    .       no      no   no    .     .
-            CLUSTER_BRIDGE   .        .    ask    .     .    .       .       .    no    .     .
-            NAMED_TAP        .        no   ask    .     .    .       .       .    no    .     .
-            FIXED_MAC        .        no   .      .     .    .       .       .    no    .     .
-            LOCAL_NETWORK    .        .    ask    no    .    .       warn    no   no    .     .
-            NETWORK          .        .    ask    .     .    .       .       .    .     .     .
-            HOST_SERVICES    .        .    ask    no    .    .       warn    warn no    .     .
-            ADDRESS_RULES    .        .    ask    no    .    .       .       .    no    .     .
-            FIXED_PORT       .        .    ask    .     .    .       .       .    .     .     .
-            ALL_PORTS        .        .    .      no    .    .       .       no   .     .     .
-            HOST_DEVICE      no       no   ask    no    .    no      no      no   no    no    .
-            GPU              .        .    .      .     .    .       .       .    .     no    .
-            REAL_GPU         .        .    ask    no    .    .       .       .    no    no    .
-            SCREEN           .        .    .      .     .    .       .       .    .     no    .
-            SCREEN_PORT      .        .    ask    no    .    .       .       .    no    no    .
-            BALLOON          .        .    .      .     .    .       .       .    .     no    .
-            REBOOT           .        .    .      .     .    .       .       .    .     no    .
-            CPU_LIMIT        .        .    .      .     .    .       .       .    .     no    .
-            DEBUGGER         .        .    ask    no    .    no      stopped no   no    no    .
-            SOFTWARE_CPU     .        .    .      .     .    .       .       .    .     .     no
-            NESTED_VMS       .        .    .      .     .    .       .       .    .     no    no
-            OTHER_NODES      .        .    ask    no    .    no      stopped no   no    .     no
+            need             snapshot fork import place send upgrade migrate ha   group nodes kvm backup
+            FOLDER           .        .    ask    no    no   .       ask     no   no    .     .   warn
+            FOLDER_VOLUME    .        .    ask    no    no   .       copy    no   no    .     .   copy
+            DISK_VOLUME      .        .    .      no    no   .       copy    copy no    .     .   copy
+            DISK_FILE        .        .    .      no    no   .       warn    copy no    .     .   copy
+            READ_ONLY_FILE   .        .    .      no    no   .       copy    copy no    .     .   copy
+            BACKED_DISK      .        .    .      no    no   .       running copy no    .     .   copy
+            BACKED_FILE      .        .    .      no    no   .       no      no   no    .     .   warn
+            PERSISTENT_DISK  .        .    .      no    no   .       copy    no   no    .     .   copy
+            KERNEL_FILE      .        .    .      no    no   .       copy    copy no    .     .   copy
+            ROM_FILE         .        .    ask    no    .    .       copy    copy no    .     .   copy
+            UEFI_VARIABLES   .        no   ask    no    no   .       warn    copy no    .     .   copy
+            SNAPSHOT         .        .    .      no    no   .       copy    copy no    .     .   .
+            CEPH_DISK        no       no   .      .     .    .       .       .    no    .     .   copy
+            UNFENCED_DISK    no       no   .      .     .    .       .       ask  no    .     .   warn
+            REMOTE_READ_ONLY .        .    ask    no    .    .       .       .    no    .     .   warn
+            DISK_SOCKET      .        .    ask    no    .    .       no      no   no    .     .   .
+            SOCKET           .        no   ask    no    .    no      no      no   no    .     .   .
+            RELAY            .        .    ask    no    .    no      no      no   no    .     .   .
+            CAPTURE          .        no   ask    no    .    no      no      no   no    .     .   .
+            SWITCH           .        .    ask    no    .    no      no      no   no    .     .   .
+            TAP              .        .    ask    no    .    no      no      no   no    .     .   .
+            HOST_BRIDGE      .        .    ask    no    .    .       no      no   no    .     .   .
+            CLUSTER_BRIDGE   .        .    ask    .     .    .       .       .    no    .     .   .
+            NAMED_TAP        .        no   ask    .     .    .       .       .    no    .     .   .
+            FIXED_MAC        .        no   .      .     .    .       .       .    no    .     .   .
+            LOCAL_NETWORK    .        .    ask    no    .    .       warn    no   no    .     .   copy
+            NETWORK          .        .    ask    .     .    .       .       .    .     .     .   copy
+            HOST_SERVICES    .        .    ask    no    .    .       warn    warn no    .     .   .
+            ADDRESS_RULES    .        .    ask    no    .    .       .       .    no    .     .   .
+            FIXED_PORT       .        .    ask    .     .    .       .       .    .     .     .   .
+            ALL_PORTS        .        .    .      no    .    .       .       no   .     .     .   .
+            HOST_DEVICE      no       no   ask    no    .    no      no      no   no    no    .   .
+            GPU              .        .    .      .     .    .       .       .    .     no    .   .
+            REAL_GPU         .        .    ask    no    .    .       .       .    no    no    .   .
+            SCREEN           .        .    .      .     .    .       .       .    .     no    .   .
+            SCREEN_PORT      .        .    ask    no    .    .       .       .    no    no    .   .
+            BALLOON          .        .    .      .     .    .       .       .    .     no    .   .
+            REBOOT           .        .    .      .     .    .       .       .    .     no    .   .
+            CPU_LIMIT        .        .    .      .     .    .       .       .    .     no    .   .
+            DEBUGGER         .        .    ask    no    .    no      stopped no   no    no    .   .
+            SOFTWARE_CPU     .        .    .      .     .    .       .       .    .     .     no  .
+            NESTED_VMS       .        .    .      .     .    .       .       .    .     no    no  .
+            OTHER_NODES      .        .    ask    no    .    no      stopped no   no    .     no  .
             """;
 
     private static final Map<Kind, List<Verdict>> ROWS = parse();
@@ -119,7 +119,10 @@ public final class Policy {
     }
 
     /** Says what changes for a need whose verdict is {@link Verdict#WARN}, without a full stop. */
-    static String consequence(Need need) {
+    static String consequence(Need need, Action action) {
+        if (action == Action.BACK_UP) {
+            return "the backup does not have %s".formatted(need.what());
+        }
         if (need.kind() == Kind.LOCAL_NETWORK) {
             return "%s becomes one of the cluster".formatted(need.what());
         }

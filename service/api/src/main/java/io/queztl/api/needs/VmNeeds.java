@@ -80,7 +80,7 @@ public record VmNeeds(List<Need> all) {
     public List<String> warnings(Action action) {
         return all.stream()
                 .filter(need -> Policy.of(need.kind(), action) == Verdict.WARN)
-                .map(Policy::consequence)
+                .map(need -> Policy.consequence(need, action))
                 .distinct()
                 .toList();
     }

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 
 class PolicyTest {
     private static final String HEADING =
-            "| the VM has | `snapshot` | `fork` | import | scheduler | `--node` | upgrade | `migrate` | `--ha` | group | `--nodes` | KVM |\n";
+            "| the VM has | `snapshot` | `fork` | import | scheduler | `--node` | upgrade | `migrate` | `--ha` | group | `--nodes` | KVM | `backup` |\n";
 
     @Test
     void manualsPage_isTheTable() throws IOException {

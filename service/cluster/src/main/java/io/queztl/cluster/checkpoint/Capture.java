@@ -6,10 +6,12 @@ import io.queztl.api.control.Operations;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.cluster.migration.FolderSurvey;
+import io.queztl.images.disk.Ceph;
 import io.queztl.images.disk.DiskUnits;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
 import io.queztl.images.disk.MigratableImage;
+import io.queztl.images.disk.RbdName;
 import io.queztl.images.disk.UnlockedImage;
 import io.queztl.node.LocalNode;
 import io.queztl.store.checkpoint.Checkpoint;
@@ -25,14 +27,15 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One checkpoint on the VM's own node. The disks of a running VM are frozen by its process, at one
- * instant. Other files are read without a lock, so that the VM can start meanwhile; {@link
- * #confirm} then fails.
+ * One checkpoint or backup on the VM's own node. The disks of a running VM are frozen by its
+ * process, at one instant. Other files are read without a lock, so that the VM can start meanwhile;
+ * {@link #confirm} then fails.
  */
-final class Capture implements AutoCloseable {
+public final class Capture implements AutoCloseable {
     /** How much of the end of a log is kept, in whole blocks of its format. */
     private static final int LOG_BLOCKS = 4;
 
@@ -47,8 +50,22 @@ final class Capture implements AutoCloseable {
     /** The disks that no process has frozen. */
     private final List<CheckpointPlan.Stamped> resting = new ArrayList<>();
 
+    /** Likewise, in Ceph. */
+    private final List<RbdName> restingInCeph = new ArrayList<>();
+
+    private final Ceph ceph;
+    private final long runs;
+    private Operation.Frozen answer = new Operation.Frozen(List.of(), false, false);
+
+    /** Lists what is to be copied. */
+    @FunctionalInterface
+    public interface Planner {
+        /** Is called once the VM's disks exist. */
+        CheckpointPlan plan() throws IOException;
+    }
+
     /** The checkpoint cannot be taken, whichever node is to receive it. */
-    static final class Failure extends IOException {
+    public static final class Failure extends IOException {
         private static final long serialVersionUID = 1L;
 
         Failure(Exception cause) {
@@ -60,8 +77,11 @@ final class Capture implements AutoCloseable {
         }
     }
 
-    Capture(LocalNode node, StoredVm vm) throws Failure {
+    /** Connects to the VM if it runs, and makes the plan. */
+    public Capture(LocalNode node, StoredVm vm, Planner planner) throws Failure {
         this.vm = vm;
+        ceph = new Ceph(node.home().environment());
+        runs = runs(vm);
         ControlClient client = null;
         try {
             if (vm.running()) {
@@ -69,7 +89,7 @@ final class Capture implements AutoCloseable {
                 // A process that answers has created its disks, so the plan will list them all.
                 Operations.ask(client, new Operation.Info());
             }
-            plan = CheckpointPlan.of(node, vm);
+            plan = planner.plan();
         } catch (IOException | CommandException e) {
             if (client != null) {
                 client.close();
@@ -88,8 +108,23 @@ final class Capture implements AutoCloseable {
         }
     }
 
-    CheckpointPlan plan() {
+    private static long runs(StoredVm vm) {
+        return vm.run() instanceof VmRun last ? last.number() : 0;
+    }
+
+    /** Returns what is copied. */
+    public CheckpointPlan plan() {
         return plan;
+    }
+
+    /** Returns whether the VM was running. */
+    public boolean isLive() {
+        return runner != null;
+    }
+
+    /** Returns whether the guest's file systems were frozen at the instant. */
+    public boolean wasGuestFrozen() {
+        return answer.guestFrozen();
     }
 
     /** The checkpoint has all that the guest had written by then. */
@@ -100,17 +135,28 @@ final class Capture implements AutoCloseable {
     /**
      * Fixes the checkpoint's instant, and returns its parts.
      *
-     * @param parent the holder's checkpoint; null if it has none
+     * @param earlier the parts that the receiver has
+     * @param freezeGuest freeze the guest's file systems for the instant
+     * @param pause keep the VM paused until {@link #resume}, which must come before any read
      */
-    List<DeltaSender.Source> freeze(@Nullable Checkpoint parent) throws Failure {
+    public List<DeltaSender.Source> freeze(
+            List<Checkpoint.Part> earlier, boolean freezeGuest, boolean pause) throws Failure {
         try {
-            List<Operation.FrozenFile> frozen =
-                    runner == null ? List.of() : Operations.ask(runner, request(parent)).files();
+            if (runner != null) {
+                answer =
+                        Operations.ask(
+                                runner,
+                                new Operation.Checkpoint(files(earlier), freezeGuest, pause));
+                if (pause && !answer.paused()) {
+                    throw new IOException("the VM's process is of an older Queztl; restart the VM");
+                }
+            }
+            List<Operation.FrozenFile> frozen = answer.files();
             List<String> files = frozen.stream().map(Operation.FrozenFile::file).toList();
             for (CheckpointPlan.Item item : plan.items()) {
-                int position = files.indexOf(item.file().toString());
+                int position = files.indexOf(item.location());
                 if (runner == null || position < 0) {
-                    sources.add(fromFile(item));
+                    sources.add(item.isInCeph() ? fromCeph(item) : fromFile(item));
                     continue;
                 }
                 Operation.FrozenFile disk = frozen.get(position);
@@ -126,19 +172,47 @@ final class Capture implements AutoCloseable {
         }
     }
 
-    private Operation.Checkpoint request(@Nullable Checkpoint parent) {
+    /** Resumes the VM if it is paused for the copy; fails if it has resumed by itself. */
+    public void resume() throws IOException {
+        try {
+            if (runner != null && answer.paused()) {
+                UnitStream.resume(runner.connection());
+            }
+        } catch (IOException e) {
+            throw new IOException(
+                    "the VM has ended, or the last changes to its folder volumes took over a minute to read; use disk volumes for large files",
+                    e);
+        }
+    }
+
+    /** Nothing tells what was written to such an image, so it gets a new stamp each time. */
+    private DeltaSender.Source fromCeph(CheckpointPlan.Item item) throws IOException {
+        RbdName name = RbdName.parse(item.location());
+        UnlockedImage image = new UnlockedImage(ceph.open(name, true));
+        restingInCeph.add(name);
+        return new DeltaSender.Source(
+                new Checkpoint.Part(item.target(), image.size(), UUID.randomUUID().toString()),
+                image,
+                false);
+    }
+
+    private List<Operation.CheckpointFile> files(List<Checkpoint.Part> earlier) {
         List<Operation.CheckpointFile> files = new ArrayList<>();
         for (CheckpointPlan.Item item : plan.items()) {
             if (item.target().kind() != Checkpoint.Kind.FILE || isAttached(item)) {
-                Checkpoint.Part old = parent == null ? null : parent.part(item.target());
+                Checkpoint.Part old =
+                        earlier.stream()
+                                .filter(part -> part.target().equals(item.target()))
+                                .findAny()
+                                .orElse(null);
                 files.add(
                         new Operation.CheckpointFile(
-                                item.file().toString(),
+                                item.location(),
                                 old == null ? null : old.stamp(),
                                 item.target().backing() != null));
             }
         }
-        return new Operation.Checkpoint(files);
+        return files;
     }
 
     /** Such a file has the firmware's variables. */
@@ -178,10 +252,13 @@ final class Capture implements AutoCloseable {
     }
 
     /** Checks that what has been read was all of one instant. */
-    void confirm() throws Failure {
+    public void confirm() throws Failure {
         try {
-            if (runner == null && vm.running()) {
-                throw new IOException("the VM has started during the checkpoint");
+            if (runner == null && (vm.running() || runs(vm) != runs)) {
+                throw new IOException("the VM has started during the copy");
+            }
+            for (RbdName name : restingInCeph) {
+                ceph.open(name, true).close(); // fails if it has a writer
             }
             for (CheckpointPlan.Stamped file : resting) {
                 file.requireUnchanged();
@@ -194,11 +271,16 @@ final class Capture implements AutoCloseable {
         }
     }
 
-    @Override
-    public void close() throws IOException {
+    /** Releases the frozen disks, and makes their reads fail. Any thread may call. */
+    public void disconnect() {
         if (runner != null) {
             runner.close();
         }
+    }
+
+    @Override
+    public void close() throws IOException {
+        disconnect();
         for (DeltaSender.Source source : sources) {
             source.units().close();
         }

@@ -1,10 +1,12 @@
 package io.queztl.cluster.checkpoint;
 
+import io.queztl.api.needs.Action;
 import io.queztl.api.spec.DiskVolumes;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VolumePaths;
 import io.queztl.cluster.migration.FolderSurvey;
 import io.queztl.images.disk.ImageFormat;
+import io.queztl.images.disk.Images;
 import io.queztl.images.disk.UnlockedImage;
 import io.queztl.node.LocalNode;
 import io.queztl.store.checkpoint.Checkpoint;
@@ -19,22 +21,24 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * What a checkpoint of one VM consists of. Making a plan only reads.
+ * What a checkpoint or backup of one VM consists of. Making a plan only reads.
  *
  * @param spec with paths relative to the restored folder
  * @param contents the unchanging files, by their paths in that folder
  */
-record CheckpointPlan(
+public record CheckpointPlan(
         VmSpec spec,
         VmMetadata metadata,
         boolean needsImage,
         Map<String, Stamped> contents,
-        List<Item> items) {
+        List<Item> items,
+        List<String> warnings) {
     /** A file, and a text that changes when it is written or replaced. */
-    record Stamped(Path file, String stamp) {
+    public record Stamped(Path file, String stamp) {
         static Stamped of(Path file) throws IOException {
             BasicFileAttributes status = Files.readAttributes(file, BasicFileAttributes.class);
             return new Stamped(
@@ -45,20 +49,33 @@ record CheckpointPlan(
 
         void requireUnchanged() throws IOException {
             if (!equals(of(file))) {
-                throw new IOException(file + " has changed during the checkpoint");
+                throw new IOException(file + " has changed during the copy");
             }
         }
     }
 
     /**
-     * The file that a part is read from.
+     * The file or RBD image that a part is read from.
      *
      * @param overlay whether its backing file is followed
      */
-    record Item(Checkpoint.Target target, Path file, boolean overlay) {}
+    public record Item(Checkpoint.Target target, String location, boolean overlay) {
+        Item(Checkpoint.Target target, Path file, boolean overlay) {
+            this(target, file.toString(), overlay);
+        }
 
-    static CheckpointPlan of(LocalNode node, StoredVm vm) throws IOException {
-        FolderSurvey survey = FolderSurvey.of(node, vm);
+        Path file() {
+            return Path.of(location);
+        }
+
+        boolean isInCeph() {
+            return Images.remoteFormat(location) == ImageFormat.RBD;
+        }
+    }
+
+    /** Plans the copy of a VM's local files, for a failover or a backup. */
+    public static CheckpointPlan of(LocalNode node, StoredVm vm, Action action) throws IOException {
+        FolderSurvey survey = FolderSurvey.of(node, vm, action);
         // A restored VM boots, so it needs neither saved memory nor the order to resume it.
         List<Path> memory = RestoredState.of(vm.folder()).memoryFiles();
         Map<String, Stamped> contents = new TreeMap<>();
@@ -87,7 +104,8 @@ record CheckpointPlan(
                 survey.metadata().in(Path.of("/")),
                 survey.needsImage(),
                 contents,
-                items.stream().distinct().toList());
+                items.stream().distinct().toList(),
+                survey.warnings());
     }
 
     private static boolean isKept(String name, FolderSurvey survey) {
@@ -127,8 +145,24 @@ record CheckpointPlan(
                 true);
     }
 
+    /**
+     * Returns whether a target from elsewhere stays within its VM, which has these unchanging
+     * files.
+     */
+    public static boolean isValid(Checkpoint.Target target, Set<String> contents) {
+        if (target.format().remote()) {
+            return false;
+        }
+        if (target.kind() == Checkpoint.Kind.VOLUME) {
+            return VolumePaths.isName(target.name()) && target.backing() == null;
+        }
+        return FolderSurvey.isCopied(target.name())
+                && (target.backing() == null
+                        || contents.contains(backingPath(target.name(), target.backing())));
+    }
+
     /** Returns the path of a backing file within the VM's folder, from that of its overlay. */
-    static String backingPath(String overlay, UnlockedImage.Backing backing) {
+    private static String backingPath(String overlay, UnlockedImage.Backing backing) {
         return Path.of(overlay).resolveSibling(backing.name()).toString();
     }
 }

@@ -1,5 +1,6 @@
 package io.queztl.cluster.checkpoint;
 
+import io.queztl.api.needs.Action;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.VmRecord;
@@ -132,7 +133,11 @@ final class Feed implements AutoCloseable {
             return null;
         }
         ancestry.verify(stored);
-        try (Capture capture = new Capture(cluster.local(), stored)) {
+        try (Capture capture =
+                new Capture(
+                        cluster.local(),
+                        stored,
+                        () -> CheckpointPlan.of(cluster.local(), stored, Action.FAIL_OVER))) {
             CheckpointPlan plan = capture.plan();
             if (supply == null || !supply.covers(plan)) {
                 supply = supply(shipment, plan, stored);
@@ -140,7 +145,8 @@ final class Feed implements AutoCloseable {
             }
             Checkpoint parent = shipment.peer().checkpoint(vm);
             ancestry.requireCurrent(stored, parent);
-            List<DeltaSender.Source> sources = capture.freeze(parent);
+            List<DeltaSender.Source> sources =
+                    capture.freeze(parent == null ? List.of() : parent.parts(), false, false);
             Checkpoint next =
                     new Checkpoint(
                             stored.title(),

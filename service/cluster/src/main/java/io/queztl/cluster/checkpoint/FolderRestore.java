@@ -12,16 +12,12 @@ import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.cluster.content.ContentReceiver;
 import io.queztl.cluster.migration.FolderSurvey;
-import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.DiskUnits;
-import io.queztl.images.disk.ImageFormat;
-import io.queztl.images.disk.ImageOptions;
-import io.queztl.images.disk.Images;
-import io.queztl.images.disk.UnlockedImage;
 import io.queztl.linux.DurableFiles;
 import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.CheckpointCopy;
 import io.queztl.store.checkpoint.Lineage;
+import io.queztl.store.checkpoint.PartFile;
 import io.queztl.store.vm.AsideStore;
 import io.queztl.store.vm.Place;
 import io.queztl.store.vm.StoredVm;
@@ -29,12 +25,9 @@ import io.queztl.store.vm.VmFile;
 import io.queztl.store.vm.VmStore;
 import io.queztl.store.volume.VolumeStore;
 import java.io.IOException;
-import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
-import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -64,25 +57,12 @@ final class FolderRestore {
         spec(checkpoint, home);
         boolean valid = checkpoint.contents().keySet().stream().allMatch(FolderSurvey::isCopied);
         for (Checkpoint.Part part : checkpoint.parts()) {
-            Checkpoint.Target target = part.target();
-            valid &=
-                    target.kind() == Checkpoint.Kind.VOLUME
-                            ? VolumePaths.isName(target.name()) && target.backing() == null
-                            : FolderSurvey.isCopied(target.name())
-                                    && hasBacking(checkpoint, target);
-            valid &= target.format() == ImageFormat.RAW || target.format() == ImageFormat.QCOW2;
+            valid &= CheckpointPlan.isValid(part.target(), checkpoint.contents().keySet());
         }
         if (!valid) {
             throw CommandException.usage(
                     "the checkpoint has a file with an invalid name or format.");
         }
-    }
-
-    private static boolean hasBacking(Checkpoint checkpoint, Checkpoint.Target target) {
-        return target.backing() == null
-                || checkpoint
-                        .contents()
-                        .containsKey(CheckpointPlan.backingPath(target.name(), target.backing()));
     }
 
     static VmSpec spec(Checkpoint checkpoint, Home home) {
@@ -219,38 +199,7 @@ final class FolderRestore {
         if (target.kind() == Checkpoint.Kind.VOLUME) {
             VmFile.write(file.resolveSibling(LABELS), target);
         }
-        if (target.backing() instanceof UnlockedImage.Backing backing) {
-            Images.createOverlay(file, file.resolveSibling(backing.name()), backing.format());
-            Images.rebase(file, backing.name());
-        } else {
-            Images.create(file, target.format(), units.size(), DiskUnits.UNIT, 3);
-        }
-        Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"));
-        if (target.kind() != Checkpoint.Kind.FILE) {
-            Images.record(file, target.format());
-        }
-        try (DiskImage image =
-                Images.open(
-                        file, target.format(), new ImageOptions(false, target.backing() != null))) {
-            if (image.size() != units.size()) {
-                image.resize(units.size());
-            }
-            copy(units, image);
-        }
-    }
-
-    private static void copy(DiskUnits from, DiskImage to) throws IOException {
-        byte[] buffer = new byte[DiskUnits.UNIT];
-        BitSet units = from.units();
-        for (int unit = units.nextSetBit(0); unit >= 0; unit = units.nextSetBit(unit + 1)) {
-            long offset = (long) unit * DiskUnits.UNIT;
-            long length = Math.min(DiskUnits.UNIT, from.size() - offset);
-            if (from.read(unit, buffer)) {
-                to.write(offset, MemorySegment.ofArray(buffer).asSlice(0, length));
-            } else {
-                to.writeZeroes(offset, length, true);
-            }
-        }
+        PartFile.write(target, units, file);
     }
 
     private void finish(StoredVm vm, String name) throws IOException {

@@ -168,8 +168,12 @@ public final class ContentReceiver implements ContentPeer {
 
     @Override
     public String install(GuestPart part, Map<String, Content> files) throws IOException {
+        return adopt(part, folder -> place(files, folder));
+    }
+
+    /** Like {@link #install}, with files from elsewhere. */
+    public String adopt(GuestPart part, FolderWriter writer) throws IOException {
         CacheFolder cache = CacheFolder.of(home);
-        FolderWriter writer = folder -> place(files, folder);
         switch (part.kind()) {
             case STOCK_KERNEL -> StockGuest.adopt(cache, flavour(part), writer);
             case FIRMWARE -> StockFirmware.adopt(part.name(), cache, writer);

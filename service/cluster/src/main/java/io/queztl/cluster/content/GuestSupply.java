@@ -59,7 +59,8 @@ public final class GuestSupply {
             StockGuest.obtain(cache, progress);
         }
         TransferMeter meter = new TransferMeter(0, (_, _) -> {});
-        return definition.withSpec(new Delivery(node, meter, progress).all(spec, true));
+        return definition.withSpec(
+                supplyTo(new OtherNode(node, meter, progress), cluster.home(), spec, true));
     }
 
     /**
@@ -70,7 +71,7 @@ public final class GuestSupply {
      */
     public VmSpec supplyStored(String node, VmSpec spec, boolean withImage, TransferMeter meter)
             throws IOException, InterruptedException {
-        return new Delivery(node, meter, _ -> {}).all(spec, withImage);
+        return supplyTo(new OtherNode(node, meter, _ -> {}), cluster.home(), spec, withImage);
     }
 
     private static boolean usesStockFiles(Guest guest) {
@@ -80,20 +81,32 @@ public final class GuestSupply {
                         && (given.kernel() == null || given.exec() != null);
     }
 
-    /** The parts of one VM on their way to one node. */
-    private final class Delivery {
-        private final Home home = cluster.home();
-        private final CacheFolder cache = CacheFolder.of(home);
-        private final String node;
-        private final ContentPeer peer;
-        private final ContentSender sender;
-        private final Consumer<String> progress;
+    /** Where the parts of a VM go: another node, or a backup. */
+    public interface Receiver {
+        /** Takes a part's files, of which there may be none, and returns its name there. */
+        String deliver(GuestPart part, Map<String, Path> files, String what)
+                throws IOException, InterruptedException;
 
-        Delivery(String node, TransferMeter meter, Consumer<String> progress) {
-            this.node = node;
-            this.progress = progress;
-            peer = cluster.peers().service(node, ContentPeer.class);
-            sender = new ContentSender(home, peer, meter);
+        /** Returns the kernel that guests boot there unless they name one. */
+        String defaultKernel();
+    }
+
+    /** Like {@link #supplyStored}, for any receiver. */
+    public static VmSpec supplyTo(Receiver receiver, Home home, VmSpec spec, boolean withImage)
+            throws IOException, InterruptedException {
+        return new Delivery(home, receiver).all(spec, withImage);
+    }
+
+    /** The parts of one VM on their way to one receiver. */
+    private static final class Delivery {
+        private final Home home;
+        private final CacheFolder cache;
+        private final Receiver receiver;
+
+        Delivery(Home home, Receiver receiver) {
+            this.home = home;
+            this.receiver = receiver;
+            cache = CacheFolder.of(home);
         }
 
         VmSpec all(VmSpec spec, boolean withImage) throws IOException, InterruptedException {
@@ -126,7 +139,7 @@ public final class GuestSupply {
                         case Guest.Firmware firmware
                                 when StockFirmware.isName(firmware.firmware()) -> {
                             String name = firmware.firmware();
-                            deliver(
+                            receiver.deliver(
                                     new GuestPart(GuestPart.Kind.FIRMWARE, name, ""),
                                     StockFirmware.localFiles(name, cache),
                                     "the firmware");
@@ -142,14 +155,14 @@ public final class GuestSupply {
             for (Path file : cached) {
                 files.put(folderOf(cached.getFirst()).relativize(file).toString(), file);
             }
-            deliver(
+            receiver.deliver(
                     new GuestPart(GuestPart.Kind.STOCK_KERNEL, flavour.name(), ""),
                     files,
                     "the kernel");
         }
 
         private String image(String name) throws IOException, InterruptedException {
-            ImageStore images = new ImageStore(cache, home, progress);
+            ImageStore images = new ImageStore(cache, home, _ -> {});
             ImageReference reference = ImageReference.parse(name);
             ImageStore.Image image = images.find(reference);
             if (image == null) {
@@ -159,7 +172,7 @@ public final class GuestSupply {
                     images.isPulled(reference)
                             ? GuestPart.Kind.PULLED_IMAGE
                             : GuestPart.Kind.OWN_IMAGE;
-            return deliver(
+            return receiver.deliver(
                     new GuestPart(kind, name, image.digest()),
                     filesIn(folderOf(image.disk())),
                     name);
@@ -173,12 +186,12 @@ public final class GuestSupply {
                 OwnKernel kernel = kernels.get(name);
                 String digest = ContentStore.of(home).identify(kernel.kernel()).digest();
                 name =
-                        deliver(
+                        receiver.deliver(
                                 new GuestPart(GuestPart.Kind.OWN_KERNEL, name, digest),
                                 filesIn(kernel.folder()),
                                 "the kernel");
             }
-            return linux.kernel() == null && name.equals(peer.defaultKernel())
+            return linux.kernel() == null && name.equals(receiver.defaultKernel())
                     ? linux
                     : new Guest.Linux(
                             linux.append(),
@@ -187,9 +200,28 @@ public final class GuestSupply {
                             linux.cold(),
                             name);
         }
+    }
 
-        /** Returns the part's name at the other node. */
-        private String deliver(GuestPart part, Map<String, Path> files, String what)
+    private final class OtherNode implements Receiver {
+        private final String node;
+        private final ContentPeer peer;
+        private final ContentSender sender;
+        private final Consumer<String> progress;
+
+        OtherNode(String node, TransferMeter meter, Consumer<String> progress) {
+            this.node = node;
+            this.progress = progress;
+            peer = cluster.peers().service(node, ContentPeer.class);
+            sender = new ContentSender(cluster.home(), peer, meter);
+        }
+
+        @Override
+        public String defaultKernel() {
+            return peer.defaultKernel();
+        }
+
+        @Override
+        public String deliver(GuestPart part, Map<String, Path> files, String what)
                 throws IOException, InterruptedException {
             String name = files.isEmpty() ? part.name() : peer.find(part);
             if (name != null) {

@@ -1,5 +1,6 @@
 package io.queztl.cluster.migration;
 
+import io.queztl.api.needs.Action;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.node.LocalNode;
@@ -7,6 +8,7 @@ import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmMetadata;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 
 /**
@@ -18,6 +20,7 @@ import java.util.Map;
  * @param contents the unchanging files
  * @param files all others
  * @param disks those of {@code files} that are writable disks outside the VM's present folder
+ * @param warnings what the action changes or leaves out, in clauses without a full stop
  */
 public record FolderSurvey(
         VmSpec spec,
@@ -25,7 +28,11 @@ public record FolderSurvey(
         boolean needsImage,
         Map<String, Path> contents,
         Map<String, Path> files,
-        Map<String, Disk> disks) {
+        Map<String, Disk> disks,
+        List<String> warnings) {
+    /** The path of the disk of {@code --persist}. */
+    public static final String PERSISTENT_DISK = FolderFiles.PERSISTENT_DISK;
+
     /** How the paths of the user's files begin. */
     public static final String ATTACHED = FolderFiles.ATTACHED + "/";
 
@@ -39,10 +46,11 @@ public record FolderSurvey(
     /**
      * Lists the files of a VM, without opening its disks.
      *
+     * @param action a failover or a backup
      * @throws CommandException if something ties the VM to this node
      */
-    public static FolderSurvey of(LocalNode node, StoredVm vm) throws IOException {
-        return MigrationPlan.survey(node, vm);
+    public static FolderSurvey of(LocalNode node, StoredVm vm, Action action) throws IOException {
+        return MigrationPlan.survey(node, vm, action);
     }
 
     /** Returns whether another node may create a file in a VM's folder. */

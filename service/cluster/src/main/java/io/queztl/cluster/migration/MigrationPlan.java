@@ -59,6 +59,7 @@ import org.jspecify.annotations.Nullable;
 final class MigrationPlan {
     private final LocalNode node;
     private final StoredVm vm;
+    private final Action action;
     private final @Nullable RunnerDescription runner;
     private final MigrationOptions options;
     private final VmMetadata metadata;
@@ -89,20 +90,22 @@ final class MigrationPlan {
             @Nullable RunnerDescription runner,
             MigrationOptions options)
             throws IOException {
-        this(node, vm, runner, options, null);
+        this(node, vm, runner, options, Action.MIGRATE, null);
     }
 
     /** See {@link FolderSurvey#of}. */
-    static FolderSurvey survey(LocalNode node, StoredVm vm) throws IOException {
+    static FolderSurvey survey(LocalNode node, StoredVm vm, Action action) throws IOException {
         Map<String, FolderSurvey.Disk> disks = new TreeMap<>();
-        MigrationPlan plan = new MigrationPlan(node, vm, null, MigrationOptions.DEFAULT, disks);
+        MigrationPlan plan =
+                new MigrationPlan(node, vm, null, MigrationOptions.DEFAULT, action, disks);
         return new FolderSurvey(
                 plan.specAt(Path.of("")),
                 plan.metadata,
                 plan.needsImage(),
                 plan.contents,
                 plan.files,
-                disks);
+                disks,
+                plan.warnings);
     }
 
     private MigrationPlan(
@@ -110,9 +113,11 @@ final class MigrationPlan {
             StoredVm vm,
             @Nullable RunnerDescription runner,
             MigrationOptions options,
+            Action action,
             @Nullable Map<String, FolderSurvey.Disk> surveyed)
             throws IOException {
         this.surveyed = surveyed;
+        this.action = action;
         this.node = node;
         this.vm = vm;
         this.runner = runner;
@@ -132,8 +137,7 @@ final class MigrationPlan {
         VmNeeds needs =
                 NodeFacts.needs(
                         node.home(), StoredDefinition.read(vm, node.home()), vm, options.shared());
-        Action action = surveyed == null ? Action.MIGRATE : Action.FAIL_OVER;
-        if (surveyed != null) {
+        if (action == Action.FAIL_OVER) {
             // Disks are worth a checkpoint even if a later change has tied their VM to this node.
             needs =
                     needs.without(
@@ -239,7 +243,8 @@ final class MigrationPlan {
             return;
         }
         for (StoredVm other : node.store().unsorted()) {
-            if (!other.id().equals(vm.id())
+            if (action != Action.BACK_UP
+                    && !other.id().equals(vm.id())
                     && VmDamage.of(other, node.home()) == null
                     && name.equals(
                             VmSpecJson.read(other.description(), node.home())
@@ -294,7 +299,7 @@ final class MigrationPlan {
         if (!written && shares.covers(file)) {
             return;
         }
-        if (written && StoredDefinition.sharesDisk(vm, file)) {
+        if (written && action != Action.BACK_UP && StoredDefinition.sharesDisk(vm, file)) {
             shares.require(file);
             return;
         }

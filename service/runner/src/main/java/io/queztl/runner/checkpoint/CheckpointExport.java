@@ -3,53 +3,78 @@ package io.queztl.runner.checkpoint;
 import io.queztl.api.control.ControlConnection;
 import io.queztl.api.control.ControlException;
 import io.queztl.api.control.Operation;
+import io.queztl.base.DebugLog;
 import io.queztl.base.json.RecordJson;
 import io.queztl.images.disk.DiskUnits;
 import io.queztl.images.disk.FrozenImage;
 import io.queztl.images.disk.Images;
 import io.queztl.images.disk.MigratableImage;
+import io.queztl.runner.agent.GuestAgent;
 import io.queztl.store.checkpoint.UnitStream;
 import io.queztl.vmm.builder.MigrationAccess;
 import io.queztl.vmm.builder.VirtualMachine;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.FirmwareConfig;
+import io.queztl.vmm.config.VmException;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Serves one {@link Operation.Checkpoint}. It takes none of the machine's locks, so snapshots and
- * migrations run beside it.
+ * Serves one {@link Operation.Checkpoint}. After its instant it holds none of the machine's locks,
+ * so snapshots and migrations run beside it.
  */
 public final class CheckpointExport {
+    private static final Duration LONGEST_PAUSE = Duration.ofSeconds(60);
+
     private final MigrationAccess machine;
+    private final @Nullable GuestAgent agent;
     private final List<DiskConfig> configs;
     private final Path folder;
+    private final List<String> files = new ArrayList<>();
+    private List<FrozenImage> views = List.of();
+    private @Nullable String variablesFile;
     private byte[] variables = new byte[0];
 
     /**
      * @param configs the machine's disks, with absolute locations
      * @param folder the VM's
      */
-    public CheckpointExport(VirtualMachine machine, List<DiskConfig> configs, Path folder) {
+    public CheckpointExport(
+            VirtualMachine machine,
+            @Nullable GuestAgent agent,
+            List<DiskConfig> configs,
+            Path folder) {
         this.machine = machine.migration();
+        this.agent = machine.paused() ? null : agent;
         this.configs = configs;
         this.folder = folder;
     }
 
-    /** Freezes the requested files that the machine writes, and serves them while connected. */
-    public void serve(Operation.Checkpoint request, ControlConnection connection)
+    /**
+     * Freezes the requested files that the machine writes, and serves them while connected.
+     *
+     * @param afterInstant is run once the guest is neither frozen nor paused any more
+     */
+    public void serve(
+            Operation.Checkpoint request, ControlConnection connection, Runnable afterInstant)
             throws ControlException, IOException, InterruptedException {
-        List<String> files = new ArrayList<>();
+
         List<FrozenImage.Request> disks = new ArrayList<>();
-        String variablesFile = null;
+
         for (Operation.CheckpointFile wanted : request.files()) {
             int index = indexOf(wanted.file());
             if (index >= 0) {
@@ -65,24 +90,27 @@ public final class CheckpointExport {
                 variablesFile = wanted.file();
             }
         }
-        List<FrozenImage> views = freeze(disks);
         try {
-            List<Operation.FrozenFile> answer = new ArrayList<>();
-            for (FrozenImage view : views) {
-                answer.add(
-                        new Operation.FrozenFile(
-                                files.get(answer.size()),
-                                view.size(),
-                                view.stamp(),
-                                view.incremental()));
+            views = FrozenImage.prepare(disks, folder);
+        } catch (IOException e) {
+            throw refusal(e);
+        }
+        try {
+            try (GuestFreeze guest = new GuestFreeze()) {
+                if (request.freezeGuest() && agent != null && agent.isReady()) {
+                    guest.begin(agent);
+                }
+                if (request.pause()) {
+                    freezePaused(guest, connection);
+                } else {
+                    freeze(guest, false, connection);
+                }
             }
+            afterInstant.run();
             List<DiskUnits> served = new ArrayList<>(views);
             if (variablesFile != null) {
-                String stamp = UUID.nameUUIDFromBytes(variables).toString();
-                answer.add(new Operation.FrozenFile(variablesFile, variables.length, stamp, false));
                 served.add(new Variables());
             }
-            connection.answer(RecordJson.PLAIN.write(new Operation.Frozen(answer)));
             UnitStream.serve(served, connection);
         } catch (EOFException e) {
             // The daemon has what it needs.
@@ -91,12 +119,69 @@ public final class CheckpointExport {
         }
     }
 
-    private List<FrozenImage> freeze(List<FrozenImage.Request> disks)
-            throws ControlException, InterruptedException {
+    private static ControlException refusal(IOException e) {
+        return new ControlException(Images.reason(e) + ".", e);
+    }
+
+    private void freeze(GuestFreeze guest, boolean paused, ControlConnection connection)
+            throws ControlException, IOException, InterruptedException {
         try {
-            return FrozenImage.freeze(disks, folder, () -> variables = machine.variables());
+            FrozenImage.freeze(views, () -> variables = machine.variables());
         } catch (IOException e) {
-            throw new ControlException(Images.reason(e) + ".", e);
+            throw refusal(e);
+        }
+        List<Operation.FrozenFile> answer = new ArrayList<>();
+        for (FrozenImage view : views) {
+            answer.add(
+                    new Operation.FrozenFile(
+                            files.get(answer.size()),
+                            view.size(),
+                            view.stamp(),
+                            view.incremental()));
+        }
+        if (variablesFile != null) {
+            String stamp = UUID.nameUUIDFromBytes(variables).toString();
+            answer.add(new Operation.FrozenFile(variablesFile, variables.length, stamp, false));
+        }
+        connection.answer(
+                RecordJson.PLAIN.write(new Operation.Frozen(answer, guest.isFrozen(), paused)));
+    }
+
+    /** The exchange has a thread of its own, so that a silent client cannot prolong the pause. */
+    private void freezePaused(GuestFreeze guest, ControlConnection connection)
+            throws ControlException, IOException, InterruptedException {
+        FutureTask<Boolean> exchange =
+                new FutureTask<>(() -> {
+                    freeze(guest, true, connection);
+                    UnitStream.awaitResume(connection);
+                    return true;
+                });
+        try {
+            machine.whilePaused(() -> runInTime(exchange, connection));
+            exchange.get(0, TimeUnit.SECONDS);
+        } catch (VmException e) {
+            throw new ControlException(e);
+        } catch (ExecutionException | TimeoutException e) {
+            if (e.getCause() instanceof ControlException refused) {
+                throw refused;
+            }
+            throw new IOException("the client has not resumed the VM", e);
+        }
+    }
+
+    private static void runInTime(Runnable exchange, ControlConnection connection) {
+        try {
+            if (!Thread.ofPlatform()
+                    .daemon()
+                    .name("queztl-backup")
+                    .start(exchange)
+                    .join(LONGEST_PAUSE)) {
+                connection.close();
+            }
+        } catch (IOException e) {
+            DebugLog.ended(CheckpointExport.class, "closing a silent connection", e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
         }
     }
 
@@ -118,7 +203,7 @@ public final class CheckpointExport {
 
     private static boolean isSame(String location, String file) {
         try {
-            return Files.isSameFile(Path.of(location), Path.of(file));
+            return location.equals(file) || Files.isSameFile(Path.of(location), Path.of(file));
         } catch (IOException | InvalidPathException e) {
             return false; // a disk on a server, or a temporary one
         }

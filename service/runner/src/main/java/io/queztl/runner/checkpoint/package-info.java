@@ -1,2 +1,2 @@
-/** Lets the daemon read the disks of an {@code --ha} VM as of one instant. */
+/** Lets the daemon read the disks of a VM as of one instant, for checkpoints and backups. */
 package io.queztl.runner.checkpoint;

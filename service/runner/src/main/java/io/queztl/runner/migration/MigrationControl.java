@@ -103,11 +103,7 @@ public final class MigrationControl implements ControlServer.Handler {
             case Operation.MigrationCancel cancel ->
                     answer(connection, new Operation.Cancellation(cancel(cancel.migration())));
             case Operation.MigrationFinish finish -> answer(connection, finish(finish));
-            case Operation.Checkpoint request -> {
-                awaitArrival();
-                new CheckpointExport(vm.machine(), vm.disks().configs(), vm.lock().vm().folder())
-                        .serve(request, connection);
-            }
+            case Operation.Checkpoint request -> checkpoint(request, connection);
             case Operation.Stop stop -> stop(operation, stop.force(), connection);
             case Operation.Shutdown _, Operation.HostShutdown _ ->
                     stop(operation, false, connection);
@@ -164,16 +160,40 @@ public final class MigrationControl implements ControlServer.Handler {
     private void change(Operation<?> operation, ControlConnection connection)
             throws ControlException, IOException, InterruptedException {
         awaitArrival();
-        synchronized (this) {
-            requireNoMigration();
-            changes.add(operation);
-        }
+        beginChange(operation);
         try {
             service.serve(operation, connection);
         } finally {
-            synchronized (this) {
-                changes.remove(operation);
-            }
+            endChange(operation);
+        }
+    }
+
+    private synchronized void beginChange(Operation<?> operation) throws ControlException {
+        requireNoMigration();
+        changes.add(operation);
+    }
+
+    @SuppressWarnings("ReferenceEquality") // two clients may send equal requests
+    private synchronized void endChange(Operation<?> operation) {
+        changes.removeIf(each -> each == operation);
+    }
+
+    /** No migration begins while a backup has the guest frozen or paused. */
+    private void checkpoint(Operation.Checkpoint request, ControlConnection connection)
+            throws ControlException, IOException, InterruptedException {
+        awaitArrival();
+        if (request.freezeGuest() || request.pause()) {
+            beginChange(request);
+        }
+        try {
+            new CheckpointExport(
+                            vm.machine(),
+                            vm.built().agent(),
+                            vm.disks().configs(),
+                            vm.lock().vm().folder())
+                    .serve(request, connection, () -> endChange(request));
+        } finally {
+            endChange(request);
         }
     }
 

@@ -23,10 +23,27 @@ public final class UnitStream {
     /** Asks for a unit; the reply is empty if that is all zeros. */
     private static final int DATA = 1;
 
+    /** The first request to a paused machine; the reply shows that the pause has lasted. */
+    private static final int RESUME = 2;
+
     private static final int REQUEST_BYTES = 2 * Integer.BYTES;
     private static final int BITMAP_UNITS = 1 << 18;
 
     private UnitStream() {}
+
+    /** Waits for the client's {@link #resume}. */
+    public static void awaitResume(ControlConnection connection) throws IOException {
+        if (ExecFrames.read(connection).kind() != RESUME) {
+            throw new IOException("invalid request to a paused VM");
+        }
+        ExecFrames.send(connection, RESUME, ByteBuffer.allocate(0));
+    }
+
+    /** Ends the pause of {@link Operation.Checkpoint#pause}; fails if it has ended before. */
+    public static void resume(ControlConnection connection) throws IOException {
+        ExecFrames.send(connection, RESUME, ByteBuffer.allocate(0));
+        ExecFrames.Frame _ = ExecFrames.read(connection);
+    }
 
     /** Answers requests until the connection ends, which is an {@link EOFException}. */
     public static void serve(List<? extends DiskUnits> disks, ControlConnection connection)
@@ -88,7 +105,7 @@ public final class UnitStream {
                         ByteBuffer.allocate(REQUEST_BYTES).putInt(position).putInt(unit));
                 reply = ExecFrames.read(connection);
             } catch (IOException e) {
-                throw new IOException("the VM's process ended during the checkpoint", e);
+                throw new IOException("the VM's process ended during the copy", e);
             }
             if (reply.kind() != kind) {
                 throw new IOException(new String(reply.data(), StandardCharsets.UTF_8));

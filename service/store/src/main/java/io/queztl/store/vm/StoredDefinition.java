@@ -8,6 +8,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
+import io.queztl.linux.DurableFiles;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -94,6 +95,13 @@ public final class StoredDefinition {
                             .formatted(file, CacheFolder.reason(e)),
                     e);
         }
+    }
+
+    /** Completes a folder that is not yet a VM's, so that {@link #read} can read it. */
+    public static void write(StoredVm draft, VmMetadata metadata, String description)
+            throws IOException {
+        DurableFiles.write(draft.description(), description + "\n");
+        VmFile.write(draft.folder().resolve(StoredVm.METADATA), metadata);
     }
 
     /** Replaces the placement of a VM that this process has locked. */

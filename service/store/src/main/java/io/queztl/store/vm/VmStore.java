@@ -180,6 +180,11 @@ public final class VmStore {
         }
     }
 
+    /** Creates a folder for files that will move into a new VM; see {@link WorkFolder}. */
+    public Path workFolder() throws IOException {
+        return WorkFolder.make(DataFolder.createPrivate(root), NEW);
+    }
+
     /** Returns a new random id. */
     public static String newId() {
         byte[] bytes = new byte[ID_BYTES];

@@ -2,6 +2,9 @@ package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.api.backup.BackupInfo;
+import io.queztl.api.backup.BackupPlace;
+import io.queztl.api.backup.BackupService;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.guests.oci.RootDisk;
@@ -17,6 +20,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -90,7 +94,7 @@ class ClusterStorageTest {
     }
 
     @Test
-    void disks_stayInCeph_andNothingLeaks() throws Exception {
+    void disks_stayInCeph_andNothingLeaks(@TempDir Path backups) throws Exception {
         OwnFolders first = cluster.node(1);
         OwnFolders second = cluster.node(2);
         second.done("volume", "create", "--disk", "--size", "64M", "etc");
@@ -109,7 +113,13 @@ class ClusterStorageTest {
 
         first.done("migrate", "db", "node2");
         assertThat(shell("echo moved >>/kept; busybox sync; cat /kept")).isEqualTo("root\nmoved\n");
+        BackupPlace place = new BackupPlace(backups.toString(), Map.of());
+        BackupService service = new LocalNode(cluster.home(1)).backups();
+        BackupInfo running = service.create("db", place, false, _ -> {});
         second.done("stop", "--force", "db");
+        BackupInfo stopped = service.create("db", place, false, _ -> {});
+        assertThat(stopped.bytes()).isGreaterThan(running.bytes() - (1 << 20));
+        assertThat(stopped.addedBytes()).isLessThan(1 << 20);
         first.done("volume", "resize", "etc", "1G");
         // What a node has after a failover: the definition, and neither the image nor its metadata.
         Path folder = VmStore.of(cluster.home(2)).get("db").folder();
@@ -129,6 +139,12 @@ class ClusterStorageTest {
         assertThat(first.done("volume", "prune", "-f")).contains("etc");
         assertThat(VolumeStore.of(cluster.home(2)).list()).isEmpty();
         cluster.await("only the base", () -> images("").equals(base));
+
+        service.restore(running.name(), place, null, _ -> {});
+        first.done("start", "db");
+        assertThat(shell("cat /kept /etc/kept")).isEqualTo("root\nmoved\nvolume\n");
+        first.done("rm", "-f", "db");
+        first.done("volume", "rm", "etc");
     }
 
     @Test

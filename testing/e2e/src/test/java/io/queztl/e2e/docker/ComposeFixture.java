@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
  * test, its project is taken down and must have left nothing.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-abstract class ComposeFixture {
+public abstract class ComposeFixture {
     private static final Path PROJECTS = Launcher.ROOT.resolve("testing/e2e/compose");
     private static final Duration PATIENCE = Duration.ofMinutes(3);
 
@@ -56,7 +56,7 @@ abstract class ComposeFixture {
     }
 
     /** The archive is cached, since it takes minutes to make. */
-    private static Path debian() throws Exception {
+    public static Path debian() throws Exception {
         Path script = PROJECTS.resolve("images/debian.sh");
         String name = "compose-%08x.tar".formatted(Files.readString(script).hashCode());
         Path archive = Launcher.ROOT.resolve("testing/e2e/target").resolve(name);

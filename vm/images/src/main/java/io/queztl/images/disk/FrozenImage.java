@@ -88,17 +88,30 @@ public final class FrozenImage implements DiskUnits {
      */
     public static List<FrozenImage> freeze(List<Request> requests, Path folder, Runnable atInstant)
             throws IOException, InterruptedException {
+        List<FrozenImage> views = prepare(requests, folder);
+        freeze(views, atInstant);
+        return views;
+    }
+
+    /** Does the slow first half of a freeze, which reads the images' tables. */
+    public static List<FrozenImage> prepare(List<Request> requests, Path folder)
+            throws IOException, InterruptedException {
         List<FrozenImage> views = new ArrayList<>();
         for (Request request : requests) {
             views.add(new FrozenImage(request, folder));
         }
+        return views;
+    }
+
+    /** Fixes the instant of views from {@link #prepare}. */
+    public static void freeze(List<FrozenImage> views, Runnable atInstant)
+            throws IOException, InterruptedException {
         withoutWrites(
-                requests.stream().map(Request::image).toList(),
+                views.stream().map(view -> view.image).toList(),
                 () -> {
                     atInstant.run();
                     views.forEach(FrozenImage::begin);
                 });
-        return views;
     }
 
     private static void withoutWrites(List<CopyBeforeWrite> images, Runnable task)

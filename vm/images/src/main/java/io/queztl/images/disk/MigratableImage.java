@@ -218,6 +218,9 @@ public final class MigratableImage implements DiskImage {
     /** Returns the units that may differ from a baseline, by the tables alone. */
     public BitSet differingUnits(Baseline baseline) throws IOException {
         DiskImage image = image();
+        if (image instanceof RbdImage remote) {
+            return remote.allocatedUnits();
+        }
         BitSet units = new BitSet();
         long size = image.size();
         for (long at = 0; at < size; ) {

@@ -6,6 +6,7 @@ import io.queztl.linux.RbdRequest;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.util.BitSet;
 import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -407,6 +408,31 @@ final class RbdImage implements MigratableImage.Lockable {
                     handle.resize(newSize, newSize < size, session.progress(_ -> {}));
                     size = newSize;
                 });
+    }
+
+    /** Returns the units that Ceph has data for, in this image or its parent. */
+    BitSet allocatedUnits() throws IOException {
+        BitSet units = new BitSet();
+        for (long at = 0; at < size; at += RANGE) {
+            addAllocated(at, units);
+        }
+        return units;
+    }
+
+    private synchronized void addAllocated(long at, BitSet units) throws IOException {
+        checkUsable();
+        session.run(
+                "read",
+                () ->
+                        handle.extents(
+                                at,
+                                Math.min(RANGE, size - at),
+                                (offset, length) ->
+                                        units.set(
+                                                (int) (offset / DiskUnits.UNIT),
+                                                (int)
+                                                        Math.ceilDiv(
+                                                                offset + length, DiskUnits.UNIT))));
     }
 
     @Override

@@ -31,6 +31,12 @@ public final class UnlockedImage implements DiskUnits {
                                 : RawImage.open(ImageFile.unlocked(path), options));
     }
 
+    /** Selects all data of an image that is open for reading, and closes it in the end. */
+    public UnlockedImage(DiskImage opened) throws IOException {
+        baseline = MigratableImage.Baseline.ZEROES;
+        image = MigratableImage.open(() -> opened);
+    }
+
     /** The backing file of an overlay, as its header names it. */
     public record Backing(String name, ImageFormat format) {}
 

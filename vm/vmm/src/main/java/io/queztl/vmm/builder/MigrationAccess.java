@@ -173,6 +173,11 @@ public final class MigrationAccess {
         return new Pause(saver.quiesce());
     }
 
+    /** Runs a task with vCPUs and devices paused, between snapshots; not if the VM has ended. */
+    public void whilePaused(Runnable task) throws InterruptedException {
+        saver.standing(task);
+    }
+
     /** Keeps the whole machine paused. It is never closed once the guest runs elsewhere. */
     public final class Pause implements AutoCloseable {
         private final Quiesce quiesce;

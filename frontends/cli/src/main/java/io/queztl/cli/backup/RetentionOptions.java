@@ -1,0 +1,40 @@
+package io.queztl.cli.backup;
+
+import io.queztl.api.backup.Retention;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+
+/** The options that say which backups of a VM stay. */
+final class RetentionOptions {
+    @Option(names = "--keep-last", paramLabel = "N", description = "keep the N newest backups")
+    private @Nullable Integer last;
+
+    @Option(
+            names = "--keep-daily",
+            paramLabel = "N",
+            description = "keep the newest of each of the last N days with a backup")
+    private @Nullable Integer daily;
+
+    @Option(
+            names = "--keep-weekly",
+            paramLabel = "N",
+            description = "keep the newest of each of the last N weeks with a backup")
+    private @Nullable Integer weekly;
+
+    @Option(
+            names = "--keep-monthly",
+            paramLabel = "N",
+            description = "keep the newest of each of the last N months with a backup")
+    private @Nullable Integer monthly;
+
+    /** Returns null if none is given. */
+    @Nullable Retention retention() {
+        return last == null && daily == null && weekly == null && monthly == null
+                ? null
+                : new Retention(count(last), count(daily), count(weekly), count(monthly));
+    }
+
+    private static int count(@Nullable Integer given) {
+        return given == null ? 0 : given;
+    }
+}

@@ -1,0 +1,2 @@
+/** {@code queztl backup}. */
+package io.queztl.cli.backup;

@@ -1,0 +1,2 @@
+/** Backups of VMs and of a cluster's configuration ({@code docs/use/backups.md}). */
+package io.queztl.api.backup;

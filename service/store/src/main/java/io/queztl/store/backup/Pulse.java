@@ -1,0 +1,10 @@
+package io.queztl.store.backup;
+
+import java.io.IOException;
+
+/** Called often by long work, to show that it advances and to learn that it is cancelled. */
+@FunctionalInterface
+public interface Pulse {
+    /** Throws if the work is to end. */
+    void beat() throws IOException;
+}

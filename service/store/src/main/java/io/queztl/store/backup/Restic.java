@@ -1,0 +1,120 @@
+package io.queztl.store.backup;
+
+import io.queztl.api.backup.BackupPlace;
+import io.queztl.base.files.Home;
+import io.queztl.base.process.HostProgram;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** Runs the program restic, 0.14 or later, on one repository. */
+final class Restic {
+    /** How long a command is repeated while another has locked the repository. */
+    private static final Duration LOCK_WAIT = Duration.ofMinutes(30);
+
+    private static final Duration LOCK_POLL = Duration.ofSeconds(2);
+    private static final int MAX_MESSAGE = 400;
+
+    private final Home home;
+    private final Path work;
+    private final Pulse pulse;
+
+    Restic(BackupPlace place, Home node, Path work, Pulse pulse) {
+        Map<String, String> variables = new HashMap<>(node.environment());
+        if (!place.variables().isEmpty()) {
+            variables.keySet().removeIf(BackupPlace::isForRestic);
+            variables.putAll(place.variables());
+        }
+        variables.remove("RESTIC_REPOSITORY_FILE");
+        variables.put("RESTIC_REPOSITORY", Objects.requireNonNull(place.repository()));
+        home = new Home(variables);
+        this.work = work;
+        this.pulse = pulse;
+    }
+
+    void requireUsable() throws IOException {
+        if (HostProgram.find("restic", home) == null) {
+            throw new IOException("restic is not on the daemon's PATH; install the package restic");
+        }
+        if (home.environment().keySet().stream()
+                .noneMatch(name -> name.startsWith("RESTIC_PASSWORD"))) {
+            throw new IOException(
+                    "restic has no password; set RESTIC_PASSWORD_FILE or RESTIC_PASSWORD");
+        }
+    }
+
+    /**
+     * Runs a command, and returns a file that has its output until the next one.
+     *
+     * @param input a file, not a pipe: restic would take the end of a killed writer for that of the
+     *     data
+     */
+    Path run(Duration limit, @Nullable Path input, List<String> arguments) throws IOException {
+        long end = System.nanoTime() + LOCK_WAIT.toNanos();
+        try {
+            while (attempt(limit, input, arguments) instanceof String failure) {
+                if (!failure.contains("already locked") || System.nanoTime() - end > 0) {
+                    throw new IOException(
+                            "restic %s has failed: %s".formatted(arguments.getFirst(), failure));
+                }
+                attempt(limit, null, List.of("unlock")); // removes only the locks of dead processes
+                Thread.sleep(LOCK_POLL);
+            }
+            return work.resolve("output");
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new InterruptedIOException("interrupted while waiting for restic");
+        }
+    }
+
+    /** Returns why the command has failed; null if it has not. */
+    private @Nullable String attempt(Duration limit, @Nullable Path input, List<String> arguments)
+            throws IOException, InterruptedException {
+        pulse.beat();
+        List<String> command = new ArrayList<>(List.of("restic", "--quiet"));
+        command.addAll(arguments);
+        Process process =
+                HostProgram.builder(command, home)
+                        .redirectInput(
+                                Objects.requireNonNullElse(input, Path.of("/dev/null")).toFile())
+                        .redirectOutput(work.resolve("output").toFile())
+                        .redirectError(work.resolve("errors").toFile())
+                        .start();
+        try {
+            for (long seconds = 0; !process.waitFor(1, TimeUnit.SECONDS); seconds++) {
+                pulse.beat();
+                if (seconds > limit.toSeconds()) {
+                    return "no result after %d minutes; %s".formatted(limit.toMinutes(), errors());
+                }
+            }
+            return process.exitValue() == 0 ? null : errors();
+        } finally {
+            process.destroyForcibly();
+        }
+    }
+
+    private String errors() throws IOException {
+        String text =
+                new String(Files.readAllBytes(work.resolve("errors")), StandardCharsets.UTF_8)
+                        .replaceAll("[\\s\\p{Cc}]+", " ")
+                        .strip();
+        if (text.isEmpty()) {
+            return "check the free space in " + work.getParent();
+        }
+        return text.length() <= 2 * MAX_MESSAGE
+                ? text
+                : text.substring(0, MAX_MESSAGE)
+                        + " ... "
+                        + text.substring(text.length() - MAX_MESSAGE);
+    }
+}

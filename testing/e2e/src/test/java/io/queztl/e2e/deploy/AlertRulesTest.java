@@ -1,0 +1,39 @@
+package io.queztl.e2e.deploy;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.e2e.support.Launcher;
+import io.queztl.e2e.support.Tool;
+import io.queztl.testkit.Prerequisites;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Test;
+
+/** The rules in {@code deploy/prometheus}. */
+class AlertRulesTest {
+    private static final Path FOLDER = Launcher.ROOT.resolve("deploy/prometheus");
+
+    @Test
+    void rules_passTheirTests() throws Exception {
+        Prerequisites.require(Files.exists(Tool.find("promtool")), "promtool is not installed");
+        Tool.run("promtool", "test", "rules", FOLDER.resolve("alerts-test.yaml").toString());
+    }
+
+    @Test
+    void rules_nameMetricsOfTheDaemon() throws Exception {
+        String sources =
+                Tool.run(
+                        "grep",
+                        "-rho",
+                        "\"queztl_[a-z_]*\"",
+                        Launcher.ROOT.resolve("frontends/daemon/src/main/java").toString());
+        assertThat(
+                        Pattern.compile("queztl_\\w+")
+                                .matcher(Files.readString(FOLDER.resolve("alerts.yaml")))
+                                .results()
+                                .map(name -> '"' + name.group() + '"'))
+                .isNotEmpty()
+                .isSubsetOf(sources.lines().toList());
+    }
+}
