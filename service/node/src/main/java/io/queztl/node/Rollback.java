@@ -14,6 +14,7 @@ import io.queztl.base.files.CacheFolder;
 import io.queztl.devices.net.user.PortForward;
 import io.queztl.guests.oci.ImageMetadata;
 import io.queztl.guests.oci.RootDisk;
+import io.queztl.images.disk.ImageFormat;
 import io.queztl.store.snapshot.CloneSpec;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.snapshot.SnapshotManifest;
@@ -101,6 +102,10 @@ final class Rollback {
                         vm.title(),
                         "its disk volume '%s' is not rolled back with it; restore the snapshot as a new VM"
                                 .formatted(name));
+            }
+            if (!disk.readOnly() && disk.format() == ImageFormat.RBD) {
+                throw refused(
+                        vm.title(), "it writes a disk on RBD; restore the snapshot as a new VM");
             }
         }
         if (mismatch != null) {

@@ -29,7 +29,7 @@ public final class Policy {
             ROM_FILE         .        .    ask    no    .    .       copy    copy no    .     .   copy
             UEFI_VARIABLES   .        no   ask    no    no   .       warn    copy no    .     .   copy
             SNAPSHOT         .        .    .      no    no   .       copy    copy no    .     .   .
-            CEPH_DISK        no       no   .      .     .    .       .       .    no    .     .   copy
+            CEPH_DISK        copy     copy .      .     .    .       .       .    no    .     .   copy
             UNFENCED_DISK    no       no   .      .     .    .       .       ask  no    .     .   warn
             REMOTE_READ_ONLY .        .    ask    no    .    .       .       .    no    .     .   warn
             DISK_SOCKET      .        .    ask    no    .    .       no      no   no    .     .   .
@@ -109,7 +109,6 @@ public final class Policy {
                     "put its files on a volume of 'queztl volume create --disk'";
             case BACKED_FILE -> "merge the two files with 'queztl image convert'";
             case PERSISTENT_DISK -> "leave --persist out, since the VM keeps its own disk";
-            case CEPH_DISK -> "'queztl disk snapshot' saves that disk alone";
             case UNFENCED_DISK -> "attach it with 'ro'";
             case SWITCH, TAP, HOST_BRIDGE, LOCAL_NETWORK, RELAY -> "use a network of the cluster";
             case ALL_PORTS -> "choose the ports with -p";

@@ -83,7 +83,7 @@ class VmNeedsTest {
                     --disk /d,format=raw                          | PLACE SEND GROUP
                     --disk /overlay,format=qcow2,ro,backing       | PLACE SEND MIGRATE FAIL_OVER GROUP
                     --disk /overlay,format=qcow2,snapshot,backing | PLACE SEND MIGRATE FAIL_OVER GROUP
-                    --disk rbd:pool/image                         | SNAPSHOT FORK GROUP
+                    --disk rbd:pool/image                         | GROUP
                     --disk nbd://127.0.0.1/x                      | SNAPSHOT FORK FAIL_OVER GROUP
                     --disk nbd+unix:///x?socket=/s,ro             | PLACE MIGRATE FAIL_OVER GROUP
                     --vsock cid=3,uds=/v                          | FORK PLACE UPGRADE MIGRATE FAIL_OVER GROUP

@@ -108,8 +108,16 @@ class ClusterStorageTest {
         shell("echo root >/kept; echo volume >/etc/kept; busybox sync");
         first.refused(12, "is in use by", "volume", "resize", "etc", "1G");
         second.refused(12, "in use by db", "volume", "rm", "etc");
-        assertThat(first.run("fork", "db").err())
-                .contains("it uses the disk rbd:", "'queztl disk snapshot' saves");
+        String fork = first.done("fork", "db").strip();
+        assertThat(
+                        first.done(
+                                "exec",
+                                fork,
+                                "sh",
+                                "-c",
+                                "echo 3 >/proc/sys/vm/drop_caches; cat /kept /etc/kept; echo fork >/etc/kept; busybox sync"))
+                .isEqualTo("root\nvolume\n");
+        first.done("rm", "-f", fork);
 
         first.done("migrate", "db", "node2");
         assertThat(shell("echo moved >>/kept; busybox sync; cat /kept")).isEqualTo("root\nmoved\n");

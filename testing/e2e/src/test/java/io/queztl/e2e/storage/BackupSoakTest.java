@@ -59,7 +59,7 @@ class BackupSoakTest extends BackupFixture {
         List<String> places = List.of(place, startS3());
         // The tables are on a disk volume, and the log of transactions on a folder volume.
         node.volumes().create("data", Map.of());
-node.volumes().createDisk("tables", Map.of(), 1L << 30);
+        node.volumes().createDisk("tables", Map.of(), 1L << 30);
         host.done(
                 "run",
                 "-d",

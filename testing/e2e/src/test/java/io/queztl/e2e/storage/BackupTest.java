@@ -69,7 +69,7 @@ class BackupTest extends BackupFixture {
         String s3 = startS3();
         node.volumes().createDisk("disk", Map.of("k", "v"), 32 << 20);
         node.volumes().create("folder", Map.of());
-node.networks().create(NetworkRequest.named("shop"));
+        node.networks().create(NetworkRequest.named("shop"));
         queztl(
                 "run -d --name db -m 160M --network shop -v disk:/disk -v folder:/folder %s sleep 9999",
                 smallImage());

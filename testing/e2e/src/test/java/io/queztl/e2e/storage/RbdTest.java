@@ -157,6 +157,7 @@ class RbdTest {
         assertThat(Files.readString(Path.of("/proc/" + holder(disk).pid(), "status")))
                 .containsPattern("Seccomp:\\s+2");
 
+        queztl.done("snapshot", "data", "first");
         queztl.done("disk", "snapshot", disk + "@one");
         queztl.done("disk", "clone", disk + "@one", "rbd:vms/copy");
         queztl.done("disk", "resize", "data", "0", "32M");
@@ -171,6 +172,17 @@ class RbdTest {
         assertThat(queztl.done("image", "info", disk))
                 .contains("virtual-size: 33554432", "snapshots: one", "locked-by: process ");
         queztl.refused(9, "is in use by process", "disk", "rollback", disk + "@one");
+        queztl.done("snapshot", "data", "second");
+        queztl.refused(12, "writes a disk on RBD", "restore", "--into", "data", "second");
+        queztl.done("restore", "-d", "--name", "saved", "second");
+        assertThat(
+                        queztl.done(
+                                "exec",
+                                "saved",
+                                "sh",
+                                "-c",
+                                "head -n 1 /dev/vda; " + write.formatted("copy", 0)))
+                .isEqualTo("after\n");
         queztl.done("stop", "--force", "data");
         assertThat(List.of(sector(disk, 0), sector(disk, 65535))).containsExactly("after", "end");
 

@@ -55,6 +55,13 @@ public final class CopyBeforeWrite extends ForwardingImage {
      */
     public MomentCopy copyTo(Path file) throws ImageException {
         CopyFiles files = CopyFiles.of(stored(), file);
+        if (stored() instanceof RbdImage remote) {
+            try {
+                return new MomentCopy(this, files, new OldContent(remote, remote.allocatedUnits()));
+            } catch (IOException e) {
+                throw new ImageException(Images.reason(e));
+            }
+        }
         OldContent.Below below = files.based() ? OldContent.Below.LOWEST : OldContent.Below.NOTHING;
         return new MomentCopy(this, files, new OldContent(stored(), below));
     }

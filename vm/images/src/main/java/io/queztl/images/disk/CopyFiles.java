@@ -45,6 +45,9 @@ final class CopyFiles {
      */
     static CopyFiles of(DiskImage source, Path file) throws ImageException {
         checkFree(file);
+        if (source instanceof RbdImage) {
+            return new CopyFiles(file, null, ImageFormat.RAW, false);
+        }
         DiskImage lowest = source instanceof Qcow2Image q ? q.lowest() : source;
         ImageFile content =
                 switch (lowest) {

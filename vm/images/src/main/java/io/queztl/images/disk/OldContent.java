@@ -48,7 +48,7 @@ final class OldContent {
     private final Below below;
 
     /** Units that have changed since the earlier moment; known from {@link #begin} on. */
-    private BitSet changed = new BitSet();
+    private final BitSet changed = new BitSet();
 
     /** Set by {@link #begin}, which runs before any content is buffered. */
     private long size;
@@ -75,12 +75,22 @@ final class OldContent {
     }
 
     /**
+     * Creates the content of an image that cannot tell its zeros quickly.
+     *
+     * @param allocated all units with data, except those that {@link #begin} is given
+     */
+    OldContent(DiskImage image, BitSet allocated) {
+        this(image, Below.EARLIER); // the moment at which it was empty
+        changed.or(allocated);
+    }
+
+    /**
      * This is the moment. No request to the image may be at work.
      *
      * @param since units that have changed since the earlier moment
      */
     synchronized void begin(BitSet since) {
-        changed = since;
+        changed.or(since);
         size = image.size();
         units = Math.toIntExact((size + UNIT - 1) / UNIT);
         begun = true;

@@ -34,13 +34,7 @@ final class DiskCopies implements AutoCloseable {
             if (!SavedMachine.has(config)) {
                 continue;
             }
-            if (config.format() == ImageFormat.RBD) {
-                throw new VmException(
-                        VmException.Code.CONFIGURATION,
-                        "cannot save or fork a VM that writes a disk on RBD; 'queztl disk snapshot' saves the disk %s alone."
-                                .formatted(config.location()));
-            }
-            if (image.remote()) {
+            if (image.remote() && config.format() != ImageFormat.RBD) {
                 throw new VmException(
                         VmException.Code.CONFIGURATION,
                         ("cannot save the VM: its disk %s is a writable disk on a server; attach"
