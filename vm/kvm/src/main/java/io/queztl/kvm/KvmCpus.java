@@ -223,9 +223,10 @@ final class KvmCpus implements VmCpus {
         vcpus.forEach(vcpu -> vcpu.exits().addTo(exits));
         Map<String, Map<String, Number>> all = new LinkedHashMap<>();
         all.put("exits", exits);
-        all.put(
-                "interrupts",
-                Map.of("descriptors", routes.descriptors(), "assigned", routes.connections()));
+        Map<String, Number> interrupts = new LinkedHashMap<>();
+        interrupts.put("descriptors", routes.descriptors());
+        interrupts.put("assigned", routes.connections());
+        all.put("interrupts", interrupts);
         all.put("softwareCpu", Map.of("instructions", fallback.instructions()));
         return all;
     }
