@@ -13,6 +13,7 @@ import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.spec.DebugOptions;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.ImageReference;
+import io.queztl.api.spec.NodeLayout;
 import io.queztl.api.spec.RelaySettings;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
@@ -28,6 +29,7 @@ import io.queztl.base.process.Privileges;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.linux.AccessRules;
+import io.queztl.runner.nodes.NodeProcess;
 import io.queztl.runner.start.BootCache;
 import io.queztl.runner.start.BuiltVm;
 import io.queztl.runner.start.GuestHandoff;
@@ -85,6 +87,12 @@ public final class VmAccess {
             BuiltVm built,
             @Nullable String name,
             List<String> filledVolumes) {
+        if (context.spec().members() > 1
+                && context.spec().nodes() instanceof NodeLayout nodes
+                && nodes.transport() == NodeLayout.Transport.UCX) {
+            Privileges.leaveUnconfined(NodeProcess.UNCONFINED);
+            return;
+        }
         boolean writesShares = !filledVolumes.isEmpty();
         for (DeviceConfig device : built.config().devices()) {
             if (device instanceof GpuConfig gpu && gpu.backend() == GpuConfig.Backend.HOST) {
@@ -118,9 +126,7 @@ public final class VmAccess {
         if (built.accelerator().isKvm()) {
             rules.allowDirectly(CHANGE, Path.of("/dev/kvm"));
         }
-        if (spec.members() > 1) {
-            rules.allowDirectly(CHANGE, Path.of("/dev/infiniband"));
-        }
+
         if (RelaySettings.of(spec.guest()) instanceof RelaySettings relay) {
             addRelay(relay);
         }

@@ -12,26 +12,28 @@ import io.queztl.dsm.transport.UcxWire;
 import io.queztl.dsm.transport.Wire;
 import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.emulator.jvm.CipherIntrinsics;
-import io.queztl.linux.AccessRules;
 import io.queztl.runner.lending.Lending;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
 import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
 
 /** This process if it is a node of another member's VM. */
 public final class NodeProcess {
+    /** Why no process of a VM that uses UCX is confined. */
+    public static final String UNCONFINED = "UCX opens the memory of other processes";
+
     private NodeProcess() {}
 
     /** Serves the VM until it ends, and returns the exit status. */
     public static int run(Home home, InputStream in, PrintStream out) {
         try {
             NodeLending.Terms terms = Lending.terms(NodeLending.Terms.class, in);
+            Privileges.ofCommand(home);
             SecondaryNode node;
             try (ServerSocket listener = Lending.listen(terms.node())) {
                 out.println(listener.getLocalPort());
@@ -39,10 +41,7 @@ public final class NodeProcess {
                 node = join(MutualTls.shared(Identity.decode(terms.key())), listener);
             }
             OpenJars.holdSoon();
-            Privileges.ofCommand(home);
-            Privileges.confine(
-                    rules -> rules.allowDirectly(AccessRules.CHANGE, Path.of("/dev/infiniband")),
-                    false);
+
             node.run();
             return 0;
         } catch (IOException | InterruptedException | RuntimeException e) {
@@ -53,7 +52,10 @@ public final class NodeProcess {
         }
     }
 
-    /** Connects to the nodes with lower numbers, and accepts those with higher ones. */
+    /**
+     * Connects to the nodes with lower numbers, accepts those with higher ones, and confines this
+     * process.
+     */
     private static SecondaryNode join(MutualTls key, ServerSocket listener) throws IOException {
         NodeConnection first = NodeConnection.accept(key, listener);
         NodeSetup setup =
@@ -82,6 +84,13 @@ public final class NodeProcess {
             }
             wires.put(next.node(), next.open(setup.transport()));
         }
-        return new SecondaryNode(setup.plan(), setup.self(), wires, new SoftwareAccelerator());
+        SecondaryNode joined =
+                new SecondaryNode(setup.plan(), setup.self(), wires, new SoftwareAccelerator());
+        if (setup.transport() == NodeLayout.Transport.UCX) {
+            Privileges.leaveUnconfined(UNCONFINED);
+        } else {
+            Privileges.confine(_ -> {}, false);
+        }
+        return joined;
     }
 }
