@@ -227,7 +227,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         Path work = WorkFolder.make(folder, "apt");
         try {
             PackageSource packages = PackageSource.open(work, sources, cache.home(), _ -> {});
-            String newest = newestPackage(packages, Flavour.CLOUD);
+            String newest = newestPackage(packages, Flavour.CLOUD, folder);
             return "the package sources list %s and %s, which the first run downloads"
                     .formatted(
                             kernelPackages(packages, newest).getFirst(),
@@ -370,11 +370,15 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
 
     /**
      * Returns the package that depends on the newest kernel. Debian 12 has 6.12 beside its default
-     * of 6.1, which takes a page fault for each 4 KiB of a small heap.
+     * of 6.1, which takes a page fault for each 4 KiB of a small heap. A folder that has 6.1 keeps
+     * that series, because stored VMs boot from it.
      */
-    private static String newestPackage(PackageSource packages, Flavour flavour)
+    private static String newestPackage(PackageSource packages, Flavour flavour, Path folder)
             throws IOException {
         String usual = packages.update(flavour.packages);
+        if (read(folder) instanceof StockGuest cached && cached.release.startsWith("6.1.")) {
+            return usual;
+        }
         String newer = usual.replace("linux-image-", "linux-image-6.12-");
         return packages.version(usual).startsWith("6.1.") && !packages.version(newer).isEmpty()
                 ? newer
@@ -422,7 +426,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
     public static StockGuest fetch(
             PackageSource packages, Path folder, Flavour flavour, Consumer<String> progress)
             throws IOException {
-        List<String> names = kernelPackages(packages, newestPackage(packages, flavour));
+        List<String> names = kernelPackages(packages, newestPackage(packages, flavour, folder));
         String release = names.getFirst().replaceFirst("^linux-image-(unsigned-)?", "");
         StockGuest guest =
                 new StockGuest(

@@ -131,6 +131,7 @@ class MirrorPackagesTest {
 
     @Test
     void series612_isPreferredOnlyTo61() throws Exception {
+        Path index = obtain().modules().resolve(StockModules.INDEX);
         String name = "linux-image-6.12.3+deb-cloud-amd64";
         mirror.add(
                 suite,
@@ -141,6 +142,13 @@ class MirrorPackagesTest {
         mirror.add(suite, name, "6.12.3", "", Map.of("boot/vmlinuz-1", "6.12.3"));
         mirror.sign(suite, "rsa", "");
         trust("rsa.gpg", suite);
+        // Fetching missing drivers does not change the series under stored VMs.
+        Files.writeString(index, "");
+        progress.clear();
+        assertThat(obtain().kernel()).hasContent("6.1.9-1");
+        assertThat(progress).anyMatch(line -> line.contains("linux-image-6.1.9-1"));
+
+        CacheFolder.delete(cache().root());
         assertThat(obtain().kernel()).hasContent("6.12.3");
 
         CacheFolder.delete(cache().root());
