@@ -5,6 +5,7 @@ import io.queztl.base.DebugLog;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.FileIdentity;
 import io.queztl.base.files.Home;
+import io.queztl.base.process.ConfinementMode;
 import io.queztl.base.process.Privileges;
 import io.queztl.emulator.TranslatedCode;
 import io.queztl.store.snapshot.WarmStore;
@@ -41,6 +42,7 @@ public final class TranslationCache implements AutoCloseable {
     private static final long FREE_BYTES = 1L << 30;
 
     private final WarmStore store;
+    private final boolean confined;
     private final @Nullable TranslatedCode code;
 
     /** Ends the writer's pause. */
@@ -61,6 +63,7 @@ public final class TranslationCache implements AutoCloseable {
     /** For the one VM of an accelerator. */
     public TranslationCache(Home home, SelectedAccelerator accelerator) {
         store = new WarmStore(CacheFolder.of(home));
+        confined = ConfinementMode.of(home) != ConfinementMode.OFF;
         code = Privileges.isStrict() ? null : accelerator.translatedCode();
     }
 
@@ -77,7 +80,7 @@ public final class TranslationCache implements AutoCloseable {
         }
         try {
             String key =
-                    (rehearsal ? "rehearsed translations\n" : WarmStore.SHARED_CODE)
+                    (confined && !rehearsal ? WarmStore.SHARED_CODE : "unconfined translations\n")
                             + FileIdentity.ofProgram()
                             + own.start();
             CountDownLatch done = new CountDownLatch(1);

@@ -42,7 +42,7 @@ public final class WarmStore {
     /** The free space that adding an entry requires. */
     private static final long FREE_BYTES = 1L << 30;
 
-    /** How the keys of the translations begin that all runners share. */
+    /** How the keys of the translations begin that confined runners share. */
     public static final String SHARED_CODE = "translations\n";
 
     private static final String CODE_SUFFIX = "-code";
