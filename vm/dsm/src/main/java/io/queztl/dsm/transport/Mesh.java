@@ -5,12 +5,12 @@ import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SplittableRandom;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicIntegerArray;
 import java.util.concurrent.locks.LockSupport;
@@ -42,7 +42,8 @@ public final class Mesh implements AutoCloseable {
     private final AtomicIntegerArray secondsLeft;
     private final VmClock clock;
     private final Map<FrameType, Receiver> receivers = new EnumMap<>(FrameType.class);
-    private final CompletableFuture<String> failure = new CompletableFuture<>();
+    private final List<Consumer<String>> listeners = new ArrayList<>(); // guarded by itself
+    private volatile @Nullable String failure;
     private long jitterNanos;
     private volatile boolean closed;
 
@@ -98,9 +99,32 @@ public final class Mesh implements AutoCloseable {
         jitterNanos = nanos;
     }
 
-    /** Calls a listener with the reason once a node is lost or the mesh is closed. */
+    /**
+     * Calls a listener with the reason once a node is lost or the mesh is closed. One thread calls
+     * all listeners, the last one first, so the VM has its outcome before the waits of its vCPUs
+     * fail.
+     */
     public void onEnd(Consumer<String> listener) {
-        var _ = failure.thenAccept(listener);
+        String reason;
+        synchronized (listeners) {
+            reason = failure;
+            listeners.addFirst(listener);
+        }
+        if (reason != null) {
+            listener.accept(reason);
+        }
+    }
+
+    private void end(String reason) {
+        List<Consumer<String>> all;
+        synchronized (listeners) {
+            if (failure != null) {
+                return;
+            }
+            failure = reason;
+            all = List.copyOf(listeners);
+        }
+        all.forEach(listener -> listener.accept(reason));
     }
 
     /** Starts the threads. */
@@ -153,7 +177,7 @@ public final class Mesh implements AutoCloseable {
      * Counts seconds instead of reading a clock, so that a stall of this host is no peer's timeout.
      */
     private void watch() throws InterruptedException {
-        while (!failure.isDone()) {
+        while (failure == null) {
             TimeUnit.SECONDS.sleep(1);
             for (int node : wires.keySet()) {
                 if (secondsLeft.decrementAndGet(node) < 0) {
@@ -173,7 +197,7 @@ public final class Mesh implements AutoCloseable {
 
     /** Ends the VM on all nodes; the first node reports the reason. */
     public void fail(String reason) {
-        if (self != 0 && !failure.isDone()) {
+        if (self != 0 && failure == null) {
             byte[] text = reason.getBytes(StandardCharsets.UTF_8);
             outbox(0)
                     .append(
@@ -189,7 +213,7 @@ public final class Mesh implements AutoCloseable {
                 // The first node is the one that has failed.
             }
         }
-        failure.complete(reason);
+        end(reason);
     }
 
     private Outbox outbox(int node) {
@@ -241,7 +265,7 @@ public final class Mesh implements AutoCloseable {
     @Override
     public void close() {
         closed = true;
-        failure.complete("the VM has ended");
+        end("the VM has ended");
         wires.forEach((node, wire) -> {
             outbox(node).close();
             try {

@@ -74,6 +74,23 @@ class MeshTest {
     }
 
     @Test
+    void secondFailure_doesNotOvertakeTheFirstListener() throws Exception {
+        try (Loopback nodes = new Loopback(2)) {
+            Mesh mesh = nodes.meshes.get(0);
+            StringBuilder calls = new StringBuilder();
+            mesh.onEnd(reason -> calls.append("waits: " + reason));
+            mesh.onEnd(reason -> {
+                mesh.fail("second");
+                calls.append("outcome: " + reason + ", ");
+            });
+
+            mesh.fail("first");
+
+            assertThat(calls).hasToString("outcome: first, waits: first");
+        }
+    }
+
+    @Test
     void damagedFrame_endsTheVm() throws Exception {
         Socket[] ends = Loopback.sockets();
         try (Socket peer = ends[1];
