@@ -90,7 +90,6 @@ rest /usr/lib/python3/dist-packages/docker python3-docker
 rest umoci umoci
 rest setcap libcap2-bin
 rest restic restic
-rest promtool prometheus
 long zsh zsh
 long fish fish
 long npm npm
@@ -161,6 +160,14 @@ install_from_conda() {
         echo "dev: micromamba failed; the tests that need $* will not run." >&2
 }
 
+# Installing its package would start a server on all interfaces.
+unpack_promtool() (
+    mkdir -p target/prometheus && cd target/prometheus || exit
+    [ ! -e usr/bin/promtool ] || exit 0
+    { timeout 600 apt-get download promtool || timeout 600 apt-get download prometheus; } >log 2>&1 &&
+        dpkg-deb -x ./*.deb . && rm ./*.deb
+)
+
 install_from_apt() {
     local root=() offered=() unknown=() package log=target/deps.log
     if ! has apt-get; then
@@ -209,3 +216,7 @@ if [[ $groups == *' rest '* ]]; then
 fi
 find_missing
 [ ${#missing[@]} -eq 0 ] || install_from_apt
+if [[ $groups == *' rest '* ]] && ! unpack_promtool; then
+    echo "dev: cannot download promtool (see target/prometheus/log); run 'apt-get update'." >&2
+    exit 1
+fi

@@ -16,8 +16,13 @@ class AlertRulesTest {
 
     @Test
     void rules_passTheirTests() throws Exception {
-        Prerequisites.require(Files.exists(Tool.find("promtool")), "promtool is not installed");
-        Tool.run("promtool", "test", "rules", FOLDER.resolve("alerts-test.yaml").toString());
+        Path promtool = Launcher.ROOT.resolve("target/prometheus/usr/bin/promtool");
+        Prerequisites.require(Files.exists(promtool), "promtool is not installed");
+        Tool.run(
+                promtool.toString(),
+                "test",
+                "rules",
+                FOLDER.resolve("alerts-test.yaml").toString());
     }
 
     @Test
