@@ -126,6 +126,11 @@ void prepare_memory(const char *settings)
     if (!on_demand) return;
     /* The kernel would refuse a mapping that is larger than the present memory. */
     write_file("/proc/sys/vm/overcommit_memory", "1", 1);
+    /*
+     * Inside a system call, memory.high applies only to allocations that may sleep. By default those
+     * of huge pages may not, so one large read would use up the memory without waking the keeper.
+     */
+    write_file("/sys/kernel/mm/transparent_hugepage/defrag", "always", 6);
     follow_demand();
 }
 

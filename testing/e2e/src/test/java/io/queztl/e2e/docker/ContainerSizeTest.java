@@ -64,6 +64,12 @@ class ContainerSizeTest extends DockerFixture {
     }
 
     @Test
+    void oneSystemCallThatOutgrowsTheBootMemory_waitsForMore() throws Exception {
+        String script = NEEDS.formatted(1200) + " && echo filled";
+        assertThat(done("run", "--rm", image, "sh", "-c", script)).isEqualTo("filled\n");
+    }
+
+    @Test
     @LongTest
     void limit_canBeRaisedWhileTheContainerRuns_andASmallDiskFills() throws Exception {
         done(
