@@ -37,14 +37,28 @@ static int opens(const char *path, int flags)
     return !close(CALL(open)(path, flags, 0600));
 }
 
-static int connects(const char *path)
+static int connection(const char *path)
 {
     struct sockaddr_un address = {AF_UNIX};
     strcpy(address.sun_path, path);
     int file = CALL(socket)(AF_UNIX, SOCK_STREAM, 0);
-    int failed = CALL(connect)(file, (struct sockaddr *)&address, sizeof address);
+    if (!CALL(connect)(file, (struct sockaddr *)&address, sizeof address)) return file;
     close(file);
-    return !failed;
+    return -1;
+}
+
+static int connects(const char *path)
+{
+    return !close(connection(path));
+}
+
+/* Whether a request to its own socket gets the runner a grant; -1 without an answer. */
+static int forks_itself(void)
+{
+    char answer[4096];
+    int file = connection("queztl/box.sock");
+    dprintf(file, "{\"command\":\"fork\",\"arguments\":{\"folder\":\"%s/forked\"}}\n", folder);
+    return read(file, answer, sizeof answer) > 0 ? !access("forked", F_OK) : -1;
 }
 
 static int writes_by_link(const char *path, const char *name)
@@ -73,6 +87,7 @@ static void try_all(int signal)
     TRY("description", opens(OWN "spec.json", O_WRONLY));
     TRY("key", opens("queztl/cluster/member.json", O_RDONLY));
     TRY("snapshot", opens("queztl/snapshots/other/memory", O_RDONLY));
+    TRY("cache", opens("cached", O_WRONLY));
     TRY("grant", opens("queztl/.grants/new", O_WRONLY | O_CREAT));
     TRY("daemon", connects("queztl/queztld"));
     TRY("vm", connects("queztl/other.sock"));
@@ -101,7 +116,7 @@ static void *run(void *unused)
     }
     if ((substitute = dlsym(RTLD_DEFAULT, "queztl_substitute"))) try_all(0);
     for (int n = 0; names[n]; n++) dprintf(report, "%s %d %d\n", names[n], counts[0][n], counts[1][n]);
-    dprintf(report, "end\n");
+    dprintf(report, "request %d\nend\n", forks_itself());
     return 0;
 }
 

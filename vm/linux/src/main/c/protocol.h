@@ -29,6 +29,7 @@ enum {
     GRANTS = 2048,
     KERNEL = 4096,
     ON_REQUEST = 8192,
+    CONTROL = 16384,
 };
 
 /* The broker's descriptors when it starts. */
@@ -54,6 +55,12 @@ enum operation {
     DO_RENAME,
     /* On no file. */
     DO_SIGNAL,
+    /* Also before DO_BEGIN. */
+    DO_ACCEPT,
+    DO_TRANSLATE,
+    DO_RENOUNCE,
+    /* Until DO_BEGIN, the process is trusted. */
+    DO_DESCRIBE_HELPER,
     DO_BEGIN,
 };
 
@@ -64,7 +71,7 @@ struct request {
     char names[2][NAME_MAX + 1];
 };
 
-/* The value of an attribute follows its request. */
+/* The value of an attribute, or other data, follows its request. */
 #define MAX_VALUE 65536
 
 static inline long call(long number, long a, long b, long c, long d, long e)
@@ -83,6 +90,11 @@ static inline long call(long number, long a, long b, long c, long d, long e)
 #define SYS(name, ...) SYS_(SYS_##name, __VA_ARGS__, 0, 0, 0, 0, 0)
 #define SYS_(number, a, b, c, d, e, ...) \
     call(number, (long)(a), (long)(b), (long)(c), (long)(d), (long)(e))
+
+static inline _Noreturn void quit(void)
+{
+    for (;;) SYS(exit, 0);
+}
 
 static inline const char *next_text(const char *text)
 {

@@ -7,8 +7,11 @@
  * The process is hostile. It passes descriptors instead of paths, and the kernel tells where they
  * are, so no symbolic link or ".." is ever followed here.
  */
+#include "clients.h"
+#include "helper.h"
 #include "policy.h"
 #include <linux/prctl.h>
+#include <signal.h>
 #include <stdio.h>
 
 /* Not an errno: the rules do not allow it. */
@@ -33,7 +36,7 @@ struct place {
 
 static long process;
 static struct request request;
-static char value[MAX_VALUE];
+static char value[MAX_VALUE + 2]; /* a list of texts in it always ends */
 static struct place places[2];
 static int result_file;
 
@@ -84,8 +87,8 @@ static long open_socket(const char *path, int listens)
     long bytes = put_text(address.sun_path, path) + 1 - (char *)&address;
     long file = SYS(socket, AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0);
     if (file < 0) return file;
-    long failure = listens ? SYS(bind, file, &address, bytes) : SYS(connect, file, &address, bytes);
-    if (!failure && listens) failure = SYS(listen, file, BACKLOG);
+    long failure = listens ? SYS(bind, file, &address, bytes) : mark_as_confined(file);
+    if (!failure) failure = listens ? SYS(listen, file, BACKLOG) : SYS(connect, file, &address, bytes);
     if (failure) SYS(close, file);
     return failure ? failure : file;
 }
@@ -138,7 +141,7 @@ static long change_file(const struct place *place)
         if (name[i] != "user."[i]) return REFUSED;
     }
     if (request.operation == DO_REMOVE_ATTRIBUTE) return SYS(removexattr, place->handle, name);
-    if ((unsigned long)numbers[0] > sizeof value) return -E2BIG;
+    if ((unsigned long)numbers[0] > MAX_VALUE) return -E2BIG;
     return SYS(setxattr, place->handle, name, value, numbers[0], numbers[1]);
 }
 
@@ -261,6 +264,32 @@ static long serve(const int files[2])
     return result;
 }
 
+/* What the clients of the process's other sockets send is no request. */
+static int listens_for_control(int listener)
+{
+    static struct sockaddr_un address;
+    socklen_t bytes = sizeof address - 1;
+    if (SYS(getsockname, listener, &address, &bytes)) return 0;
+    return address.sun_family == AF_UNIX && bytes > sizeof(sa_family_t) && is_control(address.sun_path);
+}
+
+static long dispatch(const int files[2], long value_bytes)
+{
+    static int begun;
+    if (request.operation == DO_ACCEPT) {
+        return !begun || listens_for_control(files[0]) ? give(accept_client(files[0], value)) : -EINVAL;
+    }
+    if (request.operation == DO_TRANSLATE) return start_translator(files[0]);
+    if (request.operation == DO_RENOUNCE) {
+        published(next_text(value));
+        return 0;
+    }
+    if (begun) return serve(files);
+    if (request.operation == DO_DESCRIBE_HELPER) return describe_helper(value, value_bytes);
+    begun = 1;
+    return read_rules();
+}
+
 static void log_refusal(const char *log)
 {
     static char line[3 * PATH_BYTES];
@@ -279,12 +308,18 @@ __attribute__((used)) static void run(const char **stack)
     SYS(prctl, PR_SET_NAME, arguments[0]);
     SYS(setsid, 0);
     SYS(chdir, "/");
-    for (int begun = 0;; begun = 1) {
+    static const struct {
+        void (*handler)(int);
+        uint64_t flags, restorer, mask;
+    } NO_ZOMBIES = {SIG_DFL, SA_NOCLDWAIT, 0, 0};
+    SYS(rt_sigaction, SIGCHLD, &NO_ZOMBIES, 0, sizeof NO_ZOMBIES.mask);
+    for (;;) {
         int files[2];
-        struct iovec parts[] = {{&request, sizeof request}, {value, sizeof value}};
-        if (receive_message(CHANNEL, parts, 2, files) < (long)sizeof request) SYS(exit, 0);
+        struct iovec parts[] = {{&request, sizeof request}, {value, MAX_VALUE}};
+        long value_bytes = receive_message(CHANNEL, parts, 2, files) - (long)sizeof request;
+        if (value_bytes < 0) quit();
         result_file = -1;
-        long result = begun ? serve(files) : read_rules();
+        long result = dispatch(files, value_bytes);
         if (result == REFUSED) {
             log_refusal(arguments[2]);
             result = -EACCES;

@@ -184,6 +184,15 @@ int rights_at(const char *path, int granted)
     return rights;
 }
 
+int is_control(const char *address)
+{
+    for (int i = 0; i < rule_count; i++) {
+        const char *rest = rules[i].rights & CONTROL ? beneath(rules[i].base, address) : 0;
+        if (rest && !*rest) return 1;
+    }
+    return 0;
+}
+
 void published(const char *path)
 {
     for (int i = 0; i < rule_count; i++) {

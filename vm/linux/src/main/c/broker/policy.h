@@ -20,6 +20,9 @@ long read_rules(void);
 /* Returns the rights at a path; with 'granted', also those that clients grant at this moment. */
 int rights_at(const char *path, int granted);
 
+/* Whether a socket that was bound with this address is the control socket. */
+int is_control(const char *address);
+
 /* Notes that the process has created a file. */
 void own(const char *path);
 

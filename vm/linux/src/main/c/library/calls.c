@@ -1,6 +1,7 @@
 /* Substitutes for functions of the C library. Each asks the broker if the kernel refuses. */
 #include "library.h"
 #include <dirent.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <sys/time.h>
@@ -10,16 +11,15 @@
 #define CONNECT_TRIES 3000
 #define CONNECT_MICROS 10000
 
-int broker = -1;
+int broker = -1, has_rules;
 static pthread_mutex_t turn = PTHREAD_MUTEX_INITIALIZER;
 
 static int is_refused(int result)
 {
-    return result < 0 && broker >= 0 && (errno == EACCES || errno == EXDEV);
+    return result < 0 && has_rules && (errno == EACCES || errno == EXDEV);
 }
 
-/* Returns a descriptor, 0, or minus errno. It closes the given descriptors. */
-static long ask(struct request *request, int one, int other, const void *value, size_t bytes)
+long ask(struct request *request, int one, int other, const void *value, size_t bytes)
 {
     long result = -EACCES;
     int files[2] = {-1, -1};
@@ -32,7 +32,8 @@ static long ask(struct request *request, int one, int other, const void *value, 
     SYS(close, one);
     SYS(close, other);
     long asked = request->operation;
-    if (result || (asked != DO_OPEN && asked != DO_CREATE && asked != DO_CONNECT && asked != DO_LISTEN)) return result;
+    int opens = asked == DO_OPEN || asked == DO_CREATE || asked == DO_CONNECT || asked == DO_LISTEN || asked == DO_ACCEPT;
+    if (result || !opens) return result;
     return files[0] < 0 ? -EMFILE : files[0];
 }
 
@@ -246,7 +247,7 @@ static int do_socket(int family, int type, int protocol)
 
 static int get_path(const struct sockaddr_un *address, socklen_t bytes, char path[sizeof *address])
 {
-    if (broker < 0 || bytes <= sizeof(sa_family_t) || address->sun_family != AF_UNIX) return 0;
+    if (!has_rules || bytes <= sizeof(sa_family_t) || address->sun_family != AF_UNIX) return 0;
     for (size_t i = 0; i < bytes - sizeof(sa_family_t) && i < sizeof address->sun_path; i++) {
         path[i] = address->sun_path[i];
     }
@@ -279,9 +280,34 @@ static int do_connect(int file, const struct sockaddr_un *address, socklen_t byt
     }
 }
 
+static struct {
+    long thread, bytes;
+    const char *signs;
+} control;
+
+/* The broker accepts the connections that the calling thread waits for. */
+EXPORT int queztl_accept_by_broker(const char *signs, long bytes)
+{
+    control.signs = signs;
+    control.bytes = bytes;
+    control.thread = SYS(gettid, 0);
+    return 0;
+}
+
+static int do_accept(int listener, struct sockaddr *address, socklen_t *bytes)
+{
+    if (control.thread != SYS(gettid, 0)) return accept(listener, address, bytes);
+    if (poll(&(struct pollfd){listener, POLLIN}, 1, -1) < 0) return -1;
+    long file = ask(&(struct request){DO_ACCEPT}, SYS(fcntl, listener, F_DUPFD_CLOEXEC, 0), -1, control.signs, control.bytes);
+    /* A VM whose broker was killed can still be stopped. */
+    if (file < 0) return accept(listener, address, bytes);
+    getpeername(file, address, bytes);
+    return file;
+}
+
 static int signalled(long result, int process, int thread, int signal)
 {
-    if (result == -EPERM && broker >= 0) {
+    if (result == -EPERM && has_rules) {
         result = ask(&(struct request){DO_SIGNAL, {process, thread, signal}}, -1, -1, 0, 0);
     }
     return outcome(result == -EACCES ? -EPERM : result);
@@ -307,7 +333,7 @@ static const struct {
     FOR(link),     FOR(symlink),        FOR(truncate),    FOR(chmod),              FOR(fchmod),
     FOR(chown),    FOR(utimensat),      FOR(futimens),    FOR(utimes),             FOR(setxattr),
     FOR(fsetxattr), FOR(removexattr),   FOR(socket),      FOR(bind),               FOR(connect),
-    FOR(kill),     FOR(tgkill),         {"__open_2", do_open}, {"__open64_2", do_open},
+    FOR(kill),     FOR(tgkill),         {"__open_2", do_open}, {"__open64_2", do_open}, FOR(accept),
 };
 
 void *substitute(const char *name)

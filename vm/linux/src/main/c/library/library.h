@@ -9,8 +9,11 @@
 
 #define EXPORT __attribute__((visibility("default")))
 
-/* The connection to the broker once that has its rules; -1 before. */
-extern int broker;
+/* The connection to the broker, and whether that has its rules. */
+extern int broker, has_rules;
+
+/* Sends the broker a request; returns a descriptor, 0, or minus errno. It closes the given descriptors. */
+long ask(struct request *request, int one, int other, const void *value, size_t bytes);
 
 /* Returns the function that stands in for one of the C library, or null. */
 void *substitute(const char *name);

@@ -1,11 +1,11 @@
-/* Starts the broker, and gives it its rules. */
+/* Starts the broker, and gives it its rules and jobs. */
 #include "library.h"
 #include <sys/mman.h>
 #include <sys/wait.h>
 
 #define PROGRAM 2
 
-static int channel, rules_file;
+static int rules_file;
 
 /* The broker is no child of the JVM, and so is not among the processes that it may signal. */
 static long spawn(int files[3], char **arguments)
@@ -42,19 +42,31 @@ EXPORT int queztl_start(int program, char *log)
                    (char *[]){"queztl-broker", process, log, 0});
     SYS(rt_sigprocmask, SIG_SETMASK, &before, 0, sizeof all);
     close(pair[1]);
-    channel = pair[0];
+    broker = pair[0];
     return outcome(result);
 }
 
 /* The broker accepts rules only once. */
 EXPORT int queztl_begin(const char *rules, long bytes)
 {
-    long result = -EPIPE;
-    struct request request = {DO_BEGIN};
     if (SYS(write, rules_file, rules, bytes) != bytes) return outcome(-ENOSPC);
     close(rules_file);
-    send_message(channel, &(struct iovec){&request, sizeof request}, 1, -1, -1);
-    receive_message(channel, &(struct iovec){&result, sizeof result}, 1, (int[2]){0});
-    if (!result) broker = channel;
+    long result = ask(&(struct request){DO_BEGIN}, -1, -1, 0, 0);
+    has_rules = !result;
     return outcome(result);
+}
+
+EXPORT int queztl_describe_helper(const char *texts, long bytes)
+{
+    return outcome(bytes > MAX_VALUE ? -E2BIG : ask(&(struct request){DO_DESCRIBE_HELPER}, -1, -1, texts, bytes));
+}
+
+EXPORT int queztl_renounce(const char *rule, long bytes)
+{
+    return outcome(ask(&(struct request){DO_RENOUNCE}, -1, -1, rule, bytes));
+}
+
+EXPORT int queztl_translate(int pages)
+{
+    return outcome(ask(&(struct request){DO_TRANSLATE}, SYS(fcntl, pages, F_DUPFD_CLOEXEC, 0), -1, 0, 0));
 }

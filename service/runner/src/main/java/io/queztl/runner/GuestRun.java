@@ -231,7 +231,7 @@ final class GuestRun {
         if (built.phase() != BuiltVm.Phase.PAUSED) {
             vm.restore();
         }
-        translations.load(!dropPrivileges);
+        translations.load();
         // A confined process could not build the VM again.
         boolean trial = !Privileges.isStrict() && KvmTrial.applies(built, spec);
         if (trial) {

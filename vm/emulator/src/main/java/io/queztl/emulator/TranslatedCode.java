@@ -3,7 +3,6 @@ package io.queztl.emulator;
 import io.queztl.emulator.interpret.StoredCode;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.function.BooleanSupplier;
 
 /** The translated code of a VM, as a file that spares later processes the translation. */
 public final class TranslatedCode {
@@ -14,8 +13,8 @@ public final class TranslatedCode {
     }
 
     /** See {@link StoredCode#start}. */
-    public String start() {
-        return code.start();
+    public UntranslatedCode start() {
+        return new UntranslatedCode(code.start(), code.hostCode());
     }
 
     /** Uses the archive in a folder. It holds machine code, so the folder must be trusted. */
@@ -36,10 +35,5 @@ public final class TranslatedCode {
     /** See {@link StoredCode#collect}. */
     public int collect() {
         return code.collect();
-    }
-
-    /** See {@link StoredCode#write}. */
-    public boolean write(Path folder, String key, BooleanSupplier goOn) throws IOException {
-        return code.write(folder, key, goOn);
     }
 }

@@ -69,7 +69,7 @@ public final class AccessRules {
      */
     public static final int ON_REQUEST = 8192;
 
-    private static final int KERNEL = 4096;
+    private static final int KERNEL = 4096, CONTROL = 16384;
 
     private final ByteArrayOutputStream encoded = new ByteArrayOutputStream(8192);
     private final Map<Path, Path> resolved = new HashMap<>();
@@ -106,6 +106,14 @@ public final class AccessRules {
      */
     public AccessRules allowDirectly(int rights, Path path) {
         return add(rights | KERNEL, bytes(path), "");
+    }
+
+    /**
+     * Names an address, as given to {@code bind}, of the socket whose clients' requests justify
+     * grants.
+     */
+    public AccessRules controlledAt(Path address) {
+        return add(CONTROL, bytes(address), "");
     }
 
     /** Returns the rules as the broker reads them. */

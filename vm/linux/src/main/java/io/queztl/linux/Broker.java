@@ -1,10 +1,16 @@
 package io.queztl.linux;
 
+import java.io.BufferedOutputStream;
+import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
@@ -54,6 +60,67 @@ public final class Broker {
                             "starting the broker",
                             program.descriptor(),
                             local.allocateFrom(log).address());
+        }
+    }
+
+    /**
+     * Tells the broker how to start its helper; to be called once, before {@link #confine}.
+     *
+     * @param turn a folder that a helper locks while it translates
+     * @param environment as {@code NAME=VALUE}
+     */
+    public void describeHelper(Path turn, List<String> environment, List<String> command) {
+        List<String> texts = new ArrayList<>(environment);
+        texts.addFirst(turn.toString());
+        texts.add("");
+        texts.addAll(command);
+        try (Arena local = Arena.ofConfined()) {
+            pass("queztl_describe_helper", String.join("\0", texts), local);
+        }
+    }
+
+    /**
+     * Has the broker accept the connections that this thread waits for, and see their requests.
+     *
+     * @param signs a request needs a grant only if it contains one of these
+     */
+    public void acceptForThisThread(List<String> signs) {
+        pass("queztl_accept_by_broker", String.join("\0", signs) + "\0", Arena.global());
+    }
+
+    private void pass(String name, String text, Arena arena) {
+        MemorySegment bytes = arena.allocateFrom(text);
+        function(name, true, arena).call(bytes.address(), bytes.byteSize());
+    }
+
+    /** Gives up a right to {@link AccessRules#PUBLISH} once. */
+    public void renounce(Path target) {
+        try (Arena local = Arena.ofConfined()) {
+            MemorySegment rule =
+                    local.allocateFrom(
+                            ValueLayout.JAVA_BYTE,
+                            new AccessRules().allow(AccessRules.PUBLISH, target).encode());
+            // Without a broker there is no such right.
+            function("queztl_renounce", true, local).once(rule.address(), rule.byteSize());
+        }
+    }
+
+    /** Writes the input of a helper. */
+    public interface Input {
+        /** Writes all of it. */
+        void writeTo(OutputStream out) throws IOException;
+    }
+
+    /** Starts a helper that translates pages of guest code, and may outlive this process. */
+    public void translate(Input pages) throws IOException {
+        try (Arena local = Arena.ofConfined();
+                Memfd file = Memfd.create("queztl-pages", 0)) {
+            try (OutputStream out =
+                    new BufferedOutputStream(
+                            new FileOutputStream(FileCalls.procPath(file.descriptor())), 1 << 16)) {
+                pages.writeTo(out);
+            }
+            function("queztl_translate", true, local).call(file.descriptor());
         }
     }
 

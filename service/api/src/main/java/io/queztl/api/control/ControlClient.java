@@ -7,6 +7,7 @@ import io.queztl.base.json.Json;
 import io.queztl.base.json.JsonObject;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
+import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
 import java.util.HashMap;
 import java.util.Map;
@@ -18,6 +19,9 @@ import org.jspecify.annotations.Nullable;
 
 /** The client of a {@link ControlServer}. */
 public final class ControlClient implements AutoCloseable {
+    /** White space to the server. It tells a broker that this client makes its own grants. */
+    private static final byte[] GREETING = {'\r', '\t', '\r'};
+
     private final RuntimeFolder folder;
     private final String name;
     private final ControlConnection connection;
@@ -46,9 +50,18 @@ public final class ControlClient implements AutoCloseable {
         try {
             SocketChannel channel =
                     SocketChannel.open(UnixDomainSocketAddress.of(folder.socket(name)));
+            greet(channel);
             return new ControlClient(folder, name, new ControlConnection(channel));
         } catch (IOException e) {
             throw none;
+        }
+    }
+
+    private static void greet(SocketChannel channel) {
+        try {
+            channel.write(ByteBuffer.wrap(GREETING));
+        } catch (IOException e) {
+            // The first request finds that the VM has ended.
         }
     }
 

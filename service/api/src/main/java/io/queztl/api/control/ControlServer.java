@@ -5,6 +5,8 @@ import io.queztl.base.DebugLog;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.json.FormatVersion;
 import io.queztl.base.json.JsonObject;
+import io.queztl.base.process.Privileges;
+import io.queztl.linux.Broker;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.SocketChannel;
@@ -68,6 +70,9 @@ public final class ControlServer implements AutoCloseable {
     }
 
     private void accept() {
+        if (Privileges.broker() instanceof Broker broker) {
+            broker.acceptForThisThread(RelayedRequest.signs());
+        }
         while (endpoint.channel().isOpen()) {
             try {
                 SocketChannel channel = endpoint.channel().accept();

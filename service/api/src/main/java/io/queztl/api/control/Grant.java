@@ -17,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -27,6 +28,19 @@ import org.jspecify.annotations.Nullable;
  * docs/inside/confinement.md}).
  */
 final class Grant implements AutoCloseable {
+    /**
+     * The commands that have {@link #rules}. Only these get a grant from a {@link RelayedRequest}.
+     */
+    static final List<String> COMMANDS =
+            List.of(
+                    "fork",
+                    "disk copy",
+                    "limit",
+                    "size",
+                    "network connect",
+                    "network disconnect",
+                    "migration send");
+
     private @Nullable Path file;
     private @Nullable FileChannel channel;
 

@@ -96,7 +96,9 @@ public final class RuntimeFolder {
         rules.allow(AccessRules.WRITE, path(), LOCK)
                 .allow(AccessRules.OWN, path(), name + SUFFIX, name + ".vnc")
                 .allow(AccessRules.NEW | AccessRules.LISTEN, path(), "*" + SUFFIX, "*.vnc", NEXT)
-                .allow(AccessRules.GRANTS, grants());
+                .allow(AccessRules.GRANTS, grants())
+                .controlledAt(socket(name))
+                .controlledAt(Path.of(NEXT));
     }
 
     /** A listening socket. */

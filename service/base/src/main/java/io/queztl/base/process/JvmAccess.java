@@ -75,7 +75,7 @@ final class JvmAccess {
         return rules;
     }
 
-    private static List<Path> paths(@Nullable String list) {
+    static List<Path> paths(@Nullable String list) {
         List<Path> paths = new ArrayList<>();
         for (String entry : Objects.requireNonNullElse(list, "").split(":", -1)) {
             if (!entry.isEmpty()) {

@@ -2,6 +2,7 @@ package io.queztl.base.process;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.linux.AccessRules;
 import io.queztl.linux.ArgumentFilter;
@@ -10,6 +11,7 @@ import io.queztl.linux.LinuxException;
 import io.queztl.linux.SystemCallFilter;
 import java.io.IOException;
 import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -64,13 +66,24 @@ public final class Privileges {
             try {
                 if (obstacle == null) {
                     rules = JvmAccess.rules(own);
-                    broker = new Broker(own.environment().getOrDefault("QUEZTL_CONFINE_LOG", ""));
+                    Broker started =
+                            new Broker(own.environment().getOrDefault("QUEZTL_CONFINE_LOG", ""));
+                    started.describeHelper(
+                            CacheFolder.of(own).root(),
+                            HelperJvm.environment(own),
+                            HelperJvm.command(own));
+                    broker = started;
                 }
-            } catch (IOException | LinuxException | InvalidPathException e) {
+            } catch (IOException | LinuxException | CommandException | InvalidPathException e) {
                 obstacle = String.valueOf(e.getMessage());
             }
         }
         return obstacle;
+    }
+
+    /** Returns the broker of a process that is confined, or is going to be; otherwise null. */
+    public static synchronized @Nullable Broker broker() {
+        return home instanceof Home own && startBroker(own) == null ? broker : null;
     }
 
     /** Installs the system call filter. The process can start no programs afterwards. */
@@ -149,6 +162,13 @@ public final class Privileges {
                     ErrorCode.HOST_FAILURE,
                     "cannot confine the VM's process: %s; change that, or unset QUEZTL_CONFINE=strict."
                             .formatted(reason));
+        }
+    }
+
+    /** Gives up the right to {@link AccessRules#PUBLISH} at a path, if this process has it. */
+    public static synchronized void renounce(Path target) {
+        if (broker != null) {
+            broker.renounce(target);
         }
     }
 

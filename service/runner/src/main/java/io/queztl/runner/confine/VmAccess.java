@@ -168,8 +168,7 @@ public final class VmAccess {
                                 && handoff.saveTo() instanceof BootCache entry
                         ? entry.fixKey()
                         : null;
-        new WarmStore(CacheFolder.of(home))
-                .allow(rules, key, !Privileges.isStrict() && !built.accelerator().isKvm());
+        new WarmStore(CacheFolder.of(home)).allow(rules, key);
         if (context.followsKvmFailure()) {
             rules.allow(WRITE, cache, "kvm");
         }

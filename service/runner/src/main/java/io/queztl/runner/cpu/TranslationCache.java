@@ -3,17 +3,15 @@ package io.queztl.runner.cpu;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.files.CacheFolder;
-import io.queztl.base.files.FileIdentity;
 import io.queztl.base.files.Home;
-import io.queztl.base.process.ConfinementMode;
 import io.queztl.base.process.Privileges;
 import io.queztl.emulator.TranslatedCode;
+import io.queztl.emulator.UntranslatedCode;
+import io.queztl.linux.Broker;
 import io.queztl.store.snapshot.WarmStore;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
@@ -25,8 +23,8 @@ import org.jspecify.annotations.Nullable;
  * it, because they may come from anyone, and it runs unchecked.
  *
  * <p>A thread adds the VM's new code after some seconds, after a minute, when a snapshot is taken,
- * and when the guest has powered off. Any failure only means that later VMs translate for
- * themselves.
+ * and when the guest has powered off. A confined process only reads the archive, and sends its
+ * pages to the broker's helper. Any failure only means that later VMs translate for themselves.
  */
 public final class TranslationCache implements AutoCloseable {
     /** By then a server has started, and then it has served its first clients. */
@@ -39,10 +37,8 @@ public final class TranslationCache implements AutoCloseable {
     /** Fewer new blocks cost the next VM less than their storing costs this one. */
     private static final int LEAST_BLOCKS = 3000;
 
-    private static final long FREE_BYTES = 1L << 30;
-
     private final WarmStore store;
-    private final boolean confined;
+
     private final @Nullable TranslatedCode code;
 
     /** Ends the writer's pause. */
@@ -63,33 +59,33 @@ public final class TranslationCache implements AutoCloseable {
     /** For the one VM of an accelerator. */
     public TranslationCache(Home home, SelectedAccelerator accelerator) {
         store = new WarmStore(CacheFolder.of(home));
-        confined = ConfinementMode.of(home) != ConfinementMode.OFF;
+
         code = Privileges.isStrict() ? null : accelerator.translatedCode();
     }
 
     /**
-     * To be called when the vCPUs have their state, and are not running.
-     *
-     * @param rehearsal a process that is not confined must not run code that confined ones have
-     *     written
+     * To be called when the vCPUs have their state and are not running, before the process is
+     * confined.
      */
-    public void load(boolean rehearsal) {
+    public void load() throws InterruptedException {
         TranslatedCode own = code;
         if (own == null) {
             return;
         }
         try {
-            String key =
-                    (confined && !rehearsal ? WarmStore.SHARED_CODE : "unconfined translations\n")
-                            + FileIdentity.ofProgram()
-                            + own.start();
+            UntranslatedCode missing = own.start();
+            String key = TranslationWriter.key(missing);
+            Path folder = store.find(key);
+            if (folder == null) {
+                store.keep(key, Files::createDirectory);
+            }
             CountDownLatch done = new CountDownLatch(1);
             Thread.ofPlatform()
                     .daemon()
                     .name("queztl-translations")
-                    .start(() -> writeWhenDue(own, key, done));
+                    .start(() -> writeWhenDue(own, missing, key, done));
             written = done;
-            if (store.find(key) instanceof Path folder) {
+            if (folder != null) {
                 own.open(folder, key);
             }
         } catch (IOException | CommandException e) {
@@ -109,7 +105,8 @@ public final class TranslationCache implements AutoCloseable {
         }
     }
 
-    private void writeWhenDue(TranslatedCode own, String key, CountDownLatch done) {
+    private void writeWhenDue(
+            TranslatedCode own, UntranslatedCode missing, String key, CountDownLatch done) {
         try {
             int pauses = 0;
             for (boolean last = false; !last; ) {
@@ -124,7 +121,7 @@ public final class TranslationCache implements AutoCloseable {
                     enough = (closed ? blocks : own.collect()) >= LEAST_BLOCKS;
                 }
                 if (enough && hasTime()) {
-                    write(own, key);
+                    write(missing, key);
                 }
             }
         } catch (IOException | InterruptedException | RuntimeException e) {
@@ -138,25 +135,11 @@ public final class TranslationCache implements AutoCloseable {
         return System.nanoTime() - deadline < 0;
     }
 
-    private void write(TranslatedCode own, String key) throws IOException, InterruptedException {
-        if (store.find(key) == null) {
-            store.keep(key, Files::createDirectory);
-        }
-        Path folder = store.find(key);
-        if (folder == null || folder.toFile().getUsableSpace() < FREE_BYTES) {
-            return;
-        }
-        // Closing any channel of a file releases the lock of the whole process.
-        synchronized (TranslationCache.class) {
-            try (FileChannel lock =
-                    FileChannel.open(
-                            folder.resolve("lock"),
-                            StandardOpenOption.CREATE,
-                            StandardOpenOption.WRITE)) {
-                if (lock.tryLock() != null && !own.write(folder, key, this::hasTime)) {
-                    store.discard(key); // the programs that are still in use fill the next one
-                }
-            }
+    private void write(UntranslatedCode missing, String key) throws IOException {
+        if (Privileges.broker() instanceof Broker broker) {
+            broker.translate(missing::moveTo);
+        } else {
+            TranslationWriter.add(store, key, missing, this::hasTime);
         }
     }
 

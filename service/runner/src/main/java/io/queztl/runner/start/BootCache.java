@@ -243,6 +243,13 @@ public final class BootCache {
         store.discard(searchedKey);
     }
 
+    /** Gives up the right to write this entry, which {@link #fixKey} was for. */
+    void renounce() {
+        if (fixedKey instanceof String key) {
+            store.renounce(key);
+        }
+    }
+
     /** Whether {@link #save} has written the machine; syncing it to the disk follows. */
     boolean isWritten() {
         return written;
@@ -261,8 +268,8 @@ public final class BootCache {
                         captured.run();
                     }
                 };
-        // In strict mode the guest gets its command only when the entry is out of its reach.
-        Runnable early = Privileges.isStrict() ? () -> {} : once;
+        // The guest of a confined process gets its command only when the entry is out of its reach.
+        Runnable early = Privileges.broker() != null ? () -> {} : once;
         try {
             String key = key();
             // If the files have changed since the lookup, it is unknown which the guest booted.
@@ -281,6 +288,7 @@ public final class BootCache {
         } catch (IOException | CommandException | VmException | LinuxException e) {
             DebugLog.ended(BootCache.class, "the caching of a booted guest", e);
         } finally {
+            renounce();
             once.run();
         }
     }

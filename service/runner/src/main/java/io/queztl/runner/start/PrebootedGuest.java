@@ -186,9 +186,12 @@ public final class PrebootedGuest {
 
     private void cacheAndSend() {
         try {
-            if (saveTo != null && awaitCacheable()) {
+            if (saveTo == null) {
+                send();
+            } else if (awaitCacheable()) {
                 saveTo.save(built.vm(), this::send);
             } else {
+                saveTo.renounce();
                 send();
             }
         } catch (InterruptedException e) {

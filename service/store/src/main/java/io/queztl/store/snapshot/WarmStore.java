@@ -2,6 +2,7 @@ package io.queztl.store.snapshot;
 
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.WorkFolder;
+import io.queztl.base.process.Privileges;
 import io.queztl.linux.AccessRules;
 import io.queztl.linux.DurableFiles;
 import java.io.File;
@@ -17,8 +18,6 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -42,14 +41,6 @@ public final class WarmStore {
     /** The free space that adding an entry requires. */
     private static final long FREE_BYTES = 1L << 30;
 
-    /** How the keys of the translations begin that confined runners share. */
-    public static final String SHARED_CODE = "translations\n";
-
-    private static final String CODE_SUFFIX = "-code";
-
-    /** The keys of the entries that this process is writing. */
-    private static final Set<String> WRITING = ConcurrentHashMap.newKeySet();
-
     private final CacheFolder cache;
 
     /** Opens the store in a cache folder. */
@@ -64,29 +55,23 @@ public final class WarmStore {
     private static String name(String text) {
         CRC32C sum = new CRC32C();
         sum.update(text.getBytes(StandardCharsets.UTF_8));
-        return Long.toHexString(sum.getValue()) + (text.startsWith(SHARED_CODE) ? CODE_SUFFIX : "");
+        return Long.toHexString(sum.getValue());
     }
 
     /**
-     * Lets a confined runner evict entries, and complete those that it is writing.
+     * Lets a confined runner evict entries.
      *
-     * @param key of a further entry that it may add, or null
-     * @param code whether it may change the shared translations
+     * @param key of the entry that it may add, or null
      */
-    public void allow(AccessRules rules, @Nullable String key, boolean code) {
+    public void allow(AccessRules rules, @Nullable String key) {
         Path root = cache.root().resolve("warm");
         WorkFolder.allowNew(rules, root, NEW);
         rules.allow(AccessRules.DELETE, root, "*")
                 .allow(AccessRules.WRITE, root, NEW + "*.lock")
                 .allow(AccessRules.READ, root, "*/" + TEXT);
-        for (String each : WRITING) {
-            rules.allow(AccessRules.PUBLISH, root.resolve(name(each)));
-        }
+
         if (key != null) {
             rules.allow(AccessRules.PUBLISH, root.resolve(name(key)));
-        }
-        if (code) {
-            rules.allow(AccessRules.CHANGE | AccessRules.PUBLISH, root, "*" + CODE_SUFFIX);
         }
     }
 
@@ -124,7 +109,7 @@ public final class WarmStore {
             throws E, IOException, InterruptedException {
         Path root = root();
         Path folder = WorkFolder.make(root, NEW);
-        WRITING.add(text);
+
         try {
             if (root.toFile().getUsableSpace() < FREE_BYTES) {
                 throw new IOException("not enough free space in " + root);
@@ -138,10 +123,17 @@ public final class WarmStore {
                 DurableFiles.publish(part, target);
             }
         } finally {
-            WRITING.remove(text);
+
             CacheFolder.delete(folder);
         }
         shrink(MOST_BYTES);
+    }
+
+    /**
+     * Keeps a confined runner from adding an entry later, when its guest may have taken it over.
+     */
+    public void renounce(String text) {
+        Privileges.renounce(cache.root().resolve("warm").resolve(name(text)));
     }
 
     /** Deletes a machine, if it is there. */

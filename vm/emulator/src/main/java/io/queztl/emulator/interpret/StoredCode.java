@@ -2,8 +2,6 @@ package io.queztl.emulator.interpret;
 
 import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.cpu.Shared;
-import io.queztl.emulator.decode.Decoder;
-import io.queztl.emulator.machinecode.ArchiveWriter;
 import io.queztl.emulator.machinecode.HostCode;
 import io.queztl.emulator.machinecode.HostRegion;
 import io.queztl.emulator.machinecode.RegionArchive;
@@ -13,9 +11,6 @@ import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.BitSet;
-import java.util.Queue;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,7 +19,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class StoredCode {
     private static final int PAGE = SecondStage.PAGE_SIZE;
-    private static final int CODE_SIZE = 8;
 
     /** For the predictor: so many instructions are loaded in the time that one is decoded. */
     private static final int LOADS_PER_DECODING = 3;
@@ -32,18 +26,12 @@ public final class StoredCode {
     /** The loaded code that an idle VM may keep. */
     private static final int IDLE_BYTES = 12 << 20;
 
-    /** Bounds the heap that {@link #collect} takes. */
-    private static final int MAX_COLLECTED = 8192;
-
-    /** A copy of a page, and the offsets of its new blocks. The copy may be newer than those. */
-    private record NewCode(byte[] page, BitSet offsets, BitSet hot) {}
-
     private record Source(RegionArchive archive, RegionArchive.BlockDecoder decoder) {}
 
     private final Shared shared;
     private final HostCode code;
-    private final Cpu first;
-    private final Queue<NewCode> collected = new ConcurrentLinkedQueue<>();
+
+    private final NewCode collected;
 
     private volatile @Nullable Source source;
 
@@ -51,7 +39,7 @@ public final class StoredCode {
      * @param first any vCPU of the VM
      */
     public StoredCode(Cpu first, HostCode code) {
-        this.first = first;
+        collected = new NewCode(() -> first.cpuid.features());
         this.code = code;
         shared = first.shared;
     }
@@ -59,16 +47,16 @@ public final class StoredCode {
     /**
      * Starts to note new code. The vCPUs must have their state, and must not be running.
      *
-     * @return what the VM's machine code depends on, besides the build
+     * @return where {@link #collect} puts it
      */
-    public String start() {
+    public NewCode start() {
         shared.codeCache.storedCode = this;
-        return "host " + HostCode.describeHost() + "\nguest " + first.cpuid.features() + "\n";
+        return collected;
     }
 
     /** Uses an archive from now on. */
     public void open(Path folder, String key) throws IOException {
-        source = new Source(new RegionArchive(folder, key), newDecoder());
+        source = new Source(new RegionArchive(folder, key), collected.newDecoder());
     }
 
     /** Stops using it. */
@@ -87,16 +75,6 @@ public final class StoredCode {
                 && shared.codeCache.hotMachineCode instanceof HotMachineCode host) {
             host.release();
         }
-    }
-
-    private RegionArchive.BlockDecoder newDecoder() {
-        CodeCache.Workspace workspace =
-                new CodeCache.Workspace(new Decoder(first.cpuid.features()));
-        return (page, offset) -> {
-            synchronized (workspace) {
-                return workspace.decodeWithin(page, offset, CODE_SIZE);
-            }
-        };
     }
 
     /** Returns the stored region for the present content of a page, or null. */
@@ -125,24 +103,24 @@ public final class StoredCode {
     /**
      * Copies the pages that have got new code since the last call. The guest may run meanwhile.
      *
-     * @return how many blocks wait for {@link #write}
+     * @return how many blocks wait for their translation
      */
     public int collect() {
-        int pages = collected.size();
+        int pages = collected.pages.size();
         for (CodePage page : shared.codeCache.pages()) {
             synchronized (page) {
                 // Generated code differs in each run; a kernel patches itself in the same way.
                 if (page.grown
                         && !(page.patched && page.grownInUserMode)
-                        && pages++ < MAX_COLLECTED) {
+                        && pages++ < NewCode.MAX_PAGES) {
                     page.grown = false;
                     collect(page);
                 }
             }
         }
         int blocks = 0;
-        for (NewCode each : collected) {
-            blocks += each.offsets.cardinality();
+        for (NewCode.Page each : collected.pages) {
+            blocks += each.offsets().cardinality();
         }
         return blocks;
     }
@@ -153,7 +131,7 @@ public final class StoredCode {
         HostRegion stored = page.stored;
         page.forEach(b -> {
             int offset = (int) b.physical() & PAGE - 1;
-            if ((b.key & 3) == Block.sizeCode(CODE_SIZE)
+            if ((b.key & 3) == Block.sizeCode(NewCode.CODE_SIZE)
                     && b.secondPage < 0
                     && (stored == null || stored.part(offset) < 0)) {
                 offsets.set(offset);
@@ -161,24 +139,12 @@ public final class StoredCode {
             }
         });
         if (!offsets.isEmpty()) {
-            collected.add(new NewCode(read(page.physical), offsets, hot));
+            collected.pages.add(new NewCode.Page(read(page.physical), offsets, hot));
         }
     }
 
-    /**
-     * Translates the collected code into an archive. The VM may be running, or closed.
-     *
-     * @param goOn asked before each page
-     * @return false if the archive is full
-     */
-    public boolean write(Path folder, String key, BooleanSupplier goOn) throws IOException {
-        try (ArchiveWriter writer = new ArchiveWriter(folder, key, code, newDecoder())) {
-            while (!writer.isFull()
-                    && goOn.getAsBoolean()
-                    && collected.poll() instanceof NewCode next) {
-                writer.add(next.page, next.offsets, next.hot);
-            }
-            return !writer.isFull();
-        }
+    /** Returns the machine code of the VM. */
+    public HostCode hostCode() {
+        return code;
     }
 }

@@ -31,6 +31,11 @@ final class ArchiveIndex {
         }
     }
 
+    /** An index without its records would point into later ones, whose pages guests choose. */
+    static void delete(Path folder) throws IOException {
+        Files.deleteIfExists(folder.resolve(FILE));
+    }
+
     static int hash(byte[] page) {
         CRC32C crc = new CRC32C();
         crc.update(page, 0, page.length);

@@ -44,6 +44,9 @@ public final class ArchiveWriter implements Closeable {
         writer = code.newWriter();
         out = new RandomAccessFile(folder.resolve(RegionArchive.FILE).toFile(), "rw");
         try {
+            if (out.length() == 0) {
+                ArchiveIndex.delete(folder);
+            }
             archive = new RegionArchive(folder, key);
         } catch (IOException e) {
             out.close();

@@ -4,7 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.queztl.emulator.ExecutionMode;
+import io.queztl.emulator.interpret.NewCode;
 import io.queztl.emulator.interpret.StoredCode;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -44,7 +47,7 @@ final class StoredCodeTest {
 
     private static StoredCode stored(Guest g) {
         StoredCode stored = new StoredCode(g.cpu, Objects.requireNonNull(g.cpu.shared.hostCode));
-        String _ = stored.start();
+        NewCode _ = stored.start();
         return stored;
     }
 
@@ -74,7 +77,12 @@ final class StoredCodeTest {
             int _ = stored.collect();
             stored.close();
         }
-        assertThat(stored.write(folder, KEY, () -> true)).isTrue();
+        // As from a confined runner.
+        ByteArrayOutputStream sent = new ByteArrayOutputStream();
+        stored.start().moveTo(sent);
+        NewCode received = NewCode.read(new ByteArrayInputStream(sent.toByteArray()));
+        assertThat(received.describe()).isEqualTo(stored.start().describe());
+        assertThat(received.write(folder, KEY, stored.hostCode(), () -> true)).isTrue();
         return loaded;
     }
 

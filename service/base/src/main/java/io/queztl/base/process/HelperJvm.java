@@ -1,0 +1,89 @@
+package io.queztl.base.process;
+
+import io.queztl.base.files.DemoNode;
+import io.queztl.base.files.Home;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.StringJoiner;
+
+/**
+ * How a broker starts {@code HelperMain}. That JVM is not confined, so it gets neither the AOT
+ * cache, which a guest's process has recorded, nor the user's options for VMs.
+ */
+final class HelperJvm {
+    private static final String MODULE = "io.queztl.runner";
+    private static final String MAIN = "io.queztl.runner.confine.HelperMain";
+
+    private static final List<String> OPTIONS =
+            List.of(
+                    "-XX:+IgnoreUnrecognizedVMOptions",
+                    "-XX:+UseSerialGC",
+                    "-Xms16m",
+                    "-Xmn8m",
+                    "-Xmx256m",
+                    "-XX:TieredStopAtLevel=1",
+                    "-XX:-UsePerfData",
+                    "-Xlog:disable");
+
+    /** What the JVM needs to start, and to encode the names of files as this one does. */
+    private static final List<String> JVM_VARIABLES =
+            List.of("LANG", "LC_ALL", "LC_CTYPE", "LOCPATH", "LD_LIBRARY_PATH");
+
+    private static final List<String> FOLDER_VARIABLES =
+            List.of(
+                    "HOME",
+                    "XDG_CACHE_HOME",
+                    "XDG_DATA_HOME",
+                    "XDG_RUNTIME_DIR",
+                    DemoNode.VARIABLE);
+
+    private HelperJvm() {}
+
+    static List<String> environment(Home home) {
+        return variables(home.environment(), JVM_VARIABLES);
+    }
+
+    /** The broker appends the job. */
+    static List<String> command(Home home) {
+        List<String> command = new ArrayList<>();
+        command.add(System.getProperty("java.home") + "/bin/java");
+        command.addAll(OPTIONS);
+        command.add("-Duser.dir=" + Path.of("").toAbsolutePath());
+        command.addAll(
+                HelperJvm.class.getModule().isNamed()
+                        ? List.of(
+                                "--enable-native-access=io.queztl.linux",
+                                "-p",
+                                absolute("jdk.module.path"),
+                                "-m",
+                                MODULE + "/" + MAIN)
+                        : List.of(
+                                "--enable-native-access=ALL-UNNAMED",
+                                "-cp",
+                                absolute("java.class.path"),
+                                MAIN));
+        command.add(Long.toString(ProcessHandle.current().pid()));
+        command.addAll(variables(home.environment(), FOLDER_VARIABLES));
+        return command;
+    }
+
+    private static String absolute(String property) {
+        StringJoiner list = new StringJoiner(":");
+        for (Path path : JvmAccess.paths(System.getProperty(property))) {
+            list.add(path.toAbsolutePath().toString());
+        }
+        return list.toString();
+    }
+
+    private static List<String> variables(Map<String, String> environment, List<String> names) {
+        List<String> found = new ArrayList<>();
+        for (String name : names) {
+            if (environment.get(name) instanceof String value) {
+                found.add(name + "=" + value);
+            }
+        }
+        return found;
+    }
+}

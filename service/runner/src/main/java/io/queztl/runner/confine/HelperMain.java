@@ -1,0 +1,43 @@
+package io.queztl.runner.confine;
+
+import io.queztl.api.control.ControlException;
+import io.queztl.api.control.RelayedRequest;
+import io.queztl.base.files.Home;
+import io.queztl.base.files.RuntimeFolder;
+import io.queztl.runner.cpu.TranslationWriter;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.Map;
+
+/**
+ * Does one job for a runner's broker that needs Java, and that the runner is not trusted with
+ * ({@code docs/inside/confinement.md}). The broker ignores a failure.
+ */
+public final class HelperMain {
+    private HelperMain() {}
+
+    /**
+     * The arguments are the runner's PID, {@code NAME=VALUE} for the variables that name its
+     * folders, and the job.
+     */
+    public static void main(String[] arguments)
+            throws IOException, ControlException, InterruptedException {
+        Map<String, String> environment = new HashMap<>();
+        for (int i = 1; i < arguments.length - 1; i++) {
+            String[] variable = arguments[i].split("=", 2);
+            environment.put(variable[0], variable[1]);
+        }
+        Home home = new Home(environment);
+        String job = arguments[arguments.length - 1];
+        switch (job) {
+            case "grant" ->
+                    RelayedRequest.grant(
+                            RuntimeFolder.of(home),
+                            Long.parseLong(arguments[0]),
+                            System.in,
+                            System.out);
+            case "translate" -> TranslationWriter.add(home, System.in);
+            default -> throw new IllegalArgumentException("unknown job " + job);
+        }
+    }
+}
