@@ -118,13 +118,10 @@ final class GuestChecks {
     }
 
     private String confinement() throws IOException {
-        if (ConfinementMode.obstacleIfOn(home) instanceof String obstacle) {
+        if (ConfinementMode.obstacle(home) instanceof String obstacle) {
             throw new IOException("the processes of VMs can use all your files: " + obstacle);
         }
         int abi = ConfinementMode.landlockAbi();
-        if (ConfinementMode.of(home) == ConfinementMode.OFF) {
-            return "available, but off; QUEZTL_CONFINE=on confines the processes of VMs";
-        }
         return "Landlock's ABI %d confines the processes of VMs%s"
                 .formatted(
                         abi,

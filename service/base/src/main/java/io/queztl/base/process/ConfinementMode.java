@@ -7,7 +7,6 @@ import org.jspecify.annotations.Nullable;
 
 /** The values of {@code QUEZTL_CONFINE} ({@code docs/use/security.md}). */
 public enum ConfinementMode {
-    /** The default, because the control socket's other clients send no grants. */
     OFF,
     /** As much as the host offers. */
     ON,
@@ -22,8 +21,8 @@ public enum ConfinementMode {
     public static ConfinementMode of(Home home) {
         String value = home.environment().getOrDefault("QUEZTL_CONFINE", "");
         return switch (value) {
-            case "", "off" -> OFF;
-            case "on" -> ON;
+            case "", "on" -> ON;
+            case "off" -> OFF;
             case "strict" -> STRICT;
             default ->
                     throw CommandException.usage(
@@ -45,15 +44,12 @@ public enum ConfinementMode {
 
     /** Returns why the settings or the kernel rule confinement out, as a clause; or null. */
     public static @Nullable String obstacle(Home home) {
-        return of(home) == OFF ? "QUEZTL_CONFINE is off" : obstacleIfOn(home);
-    }
-
-    /** Returns the {@link #obstacle} that switching confinement on would not remove. */
-    public static @Nullable String obstacleIfOn(Home home) {
         if (isUnfiltered(home)) {
             return "QUEZTL_SECCOMP is off";
         }
-
+        if (of(home) == OFF) {
+            return "QUEZTL_CONFINE is off";
+        }
         return landlockAbi() < Broker.LEAST_ABI
                 ? "the host needs x86-64 and Linux 6.2 or later, with Landlock enabled"
                 : null;
