@@ -10,7 +10,10 @@ import org.jspecify.annotations.Nullable;
  * @param cpus the number of vCPUs; for a running VM, at most the maximum that it started with
  * @param memoryBytes RAM, with the same bound
  * @param limits in the syntax of {@code --limit}; they replace the limits of the same name
- * @param ha whether it fails over; only for a stopped VM
+ * @param ha whether it fails over; a running VM can only begin to
+ * @param add what the VM gets
+ * @param remove what it loses, before that
+ * @param storage {@code rbd:POOL}, to move the root disk of a stopped VM there
  */
 public record VmUpdate(
         @Nullable String name,
@@ -18,7 +21,10 @@ public record VmUpdate(
         @Nullable Long cpus,
         @Nullable Long memoryBytes,
         @Nullable String limits,
-        PlacementSpec.@Nullable Ha ha) {
+        PlacementSpec.@Nullable Ha ha,
+        DeviceSet add,
+        DeviceSet remove,
+        @Nullable String storage) {
     /** Changes nothing. */
     public static final VmUpdate NONE = new VmUpdate(null, null, null, null, null);
 
@@ -32,28 +38,60 @@ public record VmUpdate(
         this(name, restart, cpus, memoryBytes, limits, null);
     }
 
+    /** Creates an update that leaves the devices as they are. */
+    public VmUpdate(
+            @Nullable String name,
+            @Nullable Restart restart,
+            @Nullable Long cpus,
+            @Nullable Long memoryBytes,
+            @Nullable String limits,
+            PlacementSpec.@Nullable Ha ha) {
+        this(name, restart, cpus, memoryBytes, limits, ha, DeviceSet.NONE, DeviceSet.NONE, null);
+    }
+
+    /** Returns a copy that also adds devices. */
+    public VmUpdate adding(DeviceSet other) {
+        return new VmUpdate(name, restart, cpus, memoryBytes, limits, ha, other, remove, storage);
+    }
+
+    /** Returns a copy that also removes devices. */
+    public VmUpdate removing(DeviceSet other) {
+        return new VmUpdate(name, restart, cpus, memoryBytes, limits, ha, add, other, storage);
+    }
+
+    /** Returns a copy that also moves the root disk. */
+    public VmUpdate withStorage(@Nullable String other) {
+        return new VmUpdate(name, restart, cpus, memoryBytes, limits, ha, add, remove, other);
+    }
+
+    /** Whether it adds or removes anything. */
+    public boolean changesDevices() {
+        return !add.isEmpty() || !remove.isEmpty();
+    }
+
     /** Returns a copy that also sets the failover mode. */
     public VmUpdate withHa(PlacementSpec.@Nullable Ha other) {
-        return new VmUpdate(name, restart, cpus, memoryBytes, limits, other);
+        return new VmUpdate(name, restart, cpus, memoryBytes, limits, other, add, remove, storage);
     }
 
     /** Returns a copy that also renames the VM. */
     public VmUpdate withName(@Nullable String other) {
-        return new VmUpdate(other, restart, cpus, memoryBytes, limits, ha);
+        return new VmUpdate(other, restart, cpus, memoryBytes, limits, ha, add, remove, storage);
     }
 
     /** Returns a copy that also sets the restart policy. */
     public VmUpdate withRestart(@Nullable Restart other) {
-        return new VmUpdate(name, other, cpus, memoryBytes, limits, ha);
+        return new VmUpdate(name, other, cpus, memoryBytes, limits, ha, add, remove, storage);
     }
 
     /** Returns a copy that also sets vCPUs and memory. */
     public VmUpdate withSize(@Nullable Long otherCpus, @Nullable Long otherMemoryBytes) {
-        return new VmUpdate(name, restart, otherCpus, otherMemoryBytes, limits, ha);
+        return new VmUpdate(
+                name, restart, otherCpus, otherMemoryBytes, limits, ha, add, remove, storage);
     }
 
     /** Returns a copy that also sets limits. */
     public VmUpdate withLimits(@Nullable String other) {
-        return new VmUpdate(name, restart, cpus, memoryBytes, other, ha);
+        return new VmUpdate(name, restart, cpus, memoryBytes, other, ha, add, remove, storage);
     }
 }

@@ -341,7 +341,7 @@ public final class LocalNode implements Node {
 
     @Override
     public VmInfo update(String vm, VmUpdate change) throws IOException, InterruptedException {
-        String key = new VmUpdater(home, catalog).update(vm, change);
+        String key = new VmUpdater(this, catalog).update(vm, change);
         if (change.restart() != null) {
             supervise(change.restart());
         }

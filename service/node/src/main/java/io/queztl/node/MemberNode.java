@@ -81,7 +81,10 @@ final class MemberNode extends RoutingNode {
 
     @Override
     public VmInfo update(String vm, VmUpdate change) throws IOException, InterruptedException {
-        return change.name() != null || change.ha() != null
+        return change.name() != null
+                        || change.ha() != null
+                        || change.changesDevices()
+                        || change.storage() != null
                 ? daemon.update(vm, change)
                 : router().call(vm, (route, key) -> route.named(route.node().update(key, change)));
     }

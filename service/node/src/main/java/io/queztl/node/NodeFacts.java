@@ -116,9 +116,7 @@ public final class NodeFacts implements HostFacts {
         Path file = file(disk);
         if (vm != null
                 && (file.startsWith(vm.folder())
-                        || RestoredState.of(vm.folder()).exists()
-                                && (disk.location().startsWith("restored/")
-                                        || RestoredState.isReplaced(disk)))) {
+                        || RestoredState.of(vm.folder()).hasOverlay(disk))) {
             return false;
         }
         if (!disk.readOnly() && !disk.snapshot()) {

@@ -56,7 +56,7 @@ final class Rollback {
     String run(Consumer<String> progress) throws IOException, InterruptedException {
         check();
         RestoredState state = RestoredState.of(vm.folder());
-        boolean first = !state.exists();
+        List<String> replaced = externalDisks(definition.spec(), state);
         Guest guest = definition.spec().guest();
         try (RestoredState.Replacement next =
                 state.prepare(snapshot, manifest.spec(), guest, resume())) {
@@ -77,12 +77,10 @@ final class Rollback {
                     "cannot roll back VM '%s': %s.".formatted(vm.title(), CacheFolder.reason(e)),
                     e);
         }
-        if (first) {
-            for (String disk : externalDisks(definition.spec())) {
-                progress.accept(
-                        "queztl: disk '%s' is left unchanged; from now on VM '%s' uses its own copy from the snapshot."
-                                .formatted(disk, vm.title()));
-            }
+        for (String disk : replaced) {
+            progress.accept(
+                    "queztl: disk '%s' is left unchanged; from now on VM '%s' uses its own copy from the snapshot."
+                            .formatted(disk, vm.title()));
         }
         node.start(vm.id(), progress);
         return vm.title();
@@ -149,7 +147,7 @@ final class Rollback {
     }
 
     /** Lists the user's disks that the VM has written so far. */
-    private static List<String> externalDisks(VmSpec spec) {
+    private static List<String> externalDisks(VmSpec spec, RestoredState state) {
         List<String> disks = new ArrayList<>();
         String persist =
                 switch (spec.guest()) {
@@ -158,11 +156,11 @@ final class Rollback {
                     case Guest.Distro distro -> distro.persist();
                     default -> null;
                 };
-        if (persist != null) {
+        if (persist != null && !state.exists()) {
             disks.add(persist);
         }
         for (DiskConfig disk : spec.devices(DiskConfig.class)) {
-            if (RestoredState.isReplaced(disk)) {
+            if (RestoredState.isReplaced(disk) && !state.hasOverlay(disk)) {
                 disks.add(disk.location());
             }
         }

@@ -29,16 +29,21 @@ import org.jspecify.annotations.Nullable;
  * start; a stopped VM's files are changed here.
  */
 final class VmUpdater {
+    private final LocalNode node;
     private final Home home;
     private final VmCatalog catalog;
 
-    VmUpdater(Home home, VmCatalog catalog) {
-        this.home = home;
+    VmUpdater(LocalNode node, VmCatalog catalog) {
+        this.node = node;
+        home = node.home();
         this.catalog = catalog;
     }
 
     /** Returns the id of the VM, or the new name of a transient one. */
     String update(String vm, VmUpdate change) {
+        if (change.storage() != null) {
+            throw CommandException.usage("--storage needs a cluster; see 'queztl cluster --help'.");
+        }
         VmStore store = catalog.store();
         Restart restart = change.restart();
         StoredVm stored = target(vm, change);
@@ -56,6 +61,9 @@ final class VmUpdater {
         }
         if (stored != null && change.ha() != null) {
             endFailover(stored, change.ha());
+        }
+        if (stored != null && change.changesDevices()) {
+            new DeviceChanger(node, stored).apply(change);
         }
         if (change.cpus() != null || change.memoryBytes() != null || change.limits() != null) {
             if (stored == null || stored.running()) {
@@ -85,6 +93,7 @@ final class VmUpdater {
         boolean prefersPersistent =
                 change.restart() != null
                         || change.ha() != null
+                        || change.changesDevices()
                         || change.name() != null && catalog.store().find(vm) != null;
         return !prefersPersistent && catalog.isTransient(vm) ? null : catalog.persistent(vm);
     }

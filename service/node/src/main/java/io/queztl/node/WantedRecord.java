@@ -15,14 +15,14 @@ import java.util.function.Consumer;
  * Waits until the cluster knows that a VM which fails over was started or stopped. The daemon
  * reports that by itself, and its next {@link Lease} shows the result.
  */
-final class WantedRecord {
+public final class WantedRecord {
     private static final long LIMIT_NANOS = TimeUnit.SECONDS.toNanos(15);
     private static final int POLL_MILLIS = 20;
 
     private WantedRecord() {}
 
     /** Warns if the start is not recorded in time. */
-    static void awaitStart(Home home, StoredVm vm, Consumer<String> progress)
+    public static void awaitStart(Home home, StoredVm vm, Consumer<String> progress)
             throws IOException, InterruptedException {
         if (!await(home, vm, true)) {
             progress.accept(

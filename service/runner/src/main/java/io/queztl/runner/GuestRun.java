@@ -24,6 +24,7 @@ import io.queztl.runner.console.StatusPort;
 import io.queztl.runner.console.StdioMode;
 import io.queztl.runner.control.ControlService;
 import io.queztl.runner.control.ControlSocket;
+import io.queztl.runner.control.DeviceControl;
 import io.queztl.runner.control.HealthProbes;
 import io.queztl.runner.control.ResourceControl;
 import io.queztl.runner.control.RunningVm;
@@ -46,6 +47,7 @@ import io.queztl.runner.start.PrebootedGuest;
 import io.queztl.runner.start.StartContext;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.vm.VmLock;
+import io.queztl.store.volume.VolumeLocks;
 import io.queztl.vmm.builder.Display;
 import io.queztl.vmm.builder.Outcome;
 import io.queztl.vmm.builder.VirtualMachine;
@@ -76,6 +78,7 @@ final class GuestRun {
     private final VirtualMachine vm;
     private final ControlSocket socket;
     private final MemoryPromise promise;
+    private final VolumeLocks volumes;
     private final RunListener listener;
     private final @Nullable PrebootedGuest prebooted;
 
@@ -109,6 +112,7 @@ final class GuestRun {
             BuiltVm built,
             ControlSocket socket,
             MemoryPromise promise,
+            VolumeLocks volumes,
             RunListener listener,
             @Nullable IncomingMigration incoming) {
         this.incoming = incoming;
@@ -116,6 +120,7 @@ final class GuestRun {
         this.built = built;
         this.socket = socket;
         this.promise = promise;
+        this.volumes = volumes;
         this.listener = listener;
         spec = context.spec();
         stdio = context.stdio();
@@ -396,6 +401,15 @@ final class GuestRun {
                         resources,
                         new TerminalControl(running, stdio, streams.command()),
                         snapshots,
+                        context.lock() instanceof VmLock own
+                                ? new DeviceControl(
+                                        context.home(),
+                                        own,
+                                        running,
+                                        snapshots,
+                                        volumes,
+                                        stdio.io().err())
+                                : null,
                         probes,
                         screen);
         VmLock lock = context.lock();

@@ -147,7 +147,7 @@ public final class VmRunner {
                         : null;
         boolean resumed = incoming == null && spec.guest() instanceof Guest.Saved;
         // The socket is closed after the VM: a client that waits for it finds the disks closed.
-        try (VolumeLocks _ = VolumeLocks.acquire(spec, home, resumed);
+        try (VolumeLocks volumes = VolumeLocks.acquire(spec, home, resumed);
                 ControlSocket socket = new ControlSocket(home, spec.name(), io.err(), !rehearsal);
                 MemoryPromise memory = openPromise()) {
             memory.claim(spec.memoryBytes() / spec.members());
@@ -164,7 +164,7 @@ public final class VmRunner {
                     if (failure != null) {
                         failure.remember(home, spec, built);
                     }
-                    return run(context, built, socket, memory, lease, disks, exitStatus);
+                    return run(context, built, socket, memory, volumes, lease, disks, exitStatus);
                 } catch (KvmTrial.Failure e) {
                     failure = e;
                     history = e.report(io.err());
@@ -178,6 +178,7 @@ public final class VmRunner {
             BuiltVm built,
             ControlSocket socket,
             MemoryPromise memory,
+            VolumeLocks volumes,
             @Nullable LeaseCheck lease,
             DiskReports disks,
             ToIntFunction<Ending> exitStatus)
@@ -194,7 +195,8 @@ public final class VmRunner {
             if (incoming == null) {
                 PortReports.printChosen(built.config(), vm, io.err());
             }
-            GuestRun guest = new GuestRun(context, built, socket, memory, listener, incoming);
+            GuestRun guest =
+                    new GuestRun(context, built, socket, memory, volumes, listener, incoming);
             Ending ending = guest.awaitEnd(resolveHealthCheck(), !rehearsal);
             int status = exitStatus.applyAsInt(ending);
             guest.finish(ending, status);

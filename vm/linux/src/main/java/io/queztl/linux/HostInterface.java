@@ -6,7 +6,7 @@ import java.lang.foreign.ValueLayout;
 
 /** A network interface of the host, by name ({@code netdevice(7)}). */
 public final class HostInterface {
-    private static final int AF_UNIX = 1;
+    private static final int AF_INET = 2;
     private static final int SOCK_DGRAM = 2;
     private static final int SOCK_CLOEXEC = 0x80000;
     private static final long SIOCGIFFLAGS = 0x8913;
@@ -68,7 +68,7 @@ public final class HostInterface {
         try (Arena local = Arena.ofConfined()) {
             MemorySegment request = Tap.InterfaceRequest.of(local, name);
             request.set(ValueLayout.JAVA_INT, Tap.InterfaceRequest.VALUE, value);
-            int socket = (int) Tap.Calls.SOCKET.call(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+            int socket = (int) Tap.Calls.SOCKET.call(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
             try {
                 Tap.Calls.IOCTL.call(call, socket, number, request.address());
                 return request.get(ValueLayout.JAVA_INT, Tap.InterfaceRequest.VALUE);

@@ -1,5 +1,6 @@
 package io.queztl.cli.vm;
 
+import io.queztl.api.DeviceSet;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmInfo;
 import io.queztl.api.VmUpdate;
@@ -13,6 +14,8 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.CpuAmount;
 import io.queztl.runner.ExitStatus;
+import io.queztl.vmm.config.AgentConfig;
+import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.MemorySize;
 import java.io.IOException;
@@ -21,14 +24,15 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code queztl update}: changes the resources and the restart policy of a VM. */
+/** {@code queztl update}: changes the resources, devices and restart policy of a VM. */
 @Command(
         name = "update",
         description =
-                "Changes the vCPUs, memory, limits or restart policy of a VM, running or not. Without"
+                "Changes the vCPUs, memory, disks, networks, ports, limits or restart policy of a VM, running or not. Without"
                         + " options, shows its limits.",
         mixinStandardHelpOptions = true)
 final class UpdateCommand extends NodeCommand {
@@ -73,8 +77,17 @@ final class UpdateCommand extends NodeCommand {
     @Option(
             names = "--ha",
             paramLabel = "MODE",
-            description = "whether a stopped VM fails over from now on: 'on', 'off' or 'unfenced'")
+            description =
+                    "whether the VM fails over from now on: 'on', 'unfenced', or for a stopped VM 'off'")
     private @Nullable String ha;
+
+    @Option(
+            names = "--storage",
+            paramLabel = "rbd:POOL",
+            description = "move the root disk of a stopped VM of a cluster to Ceph")
+    private @Nullable String storage;
+
+    @Mixin private DeviceChangeOptions devices = new DeviceChangeOptions();
 
     UpdateCommand(Home home, HostIo io) {
         super(home, io);
@@ -89,16 +102,57 @@ final class UpdateCommand extends NodeCommand {
                         cpus == null ? null : (Long) (long) cpus.count(),
                         memory == null ? null : (Long) MemorySize.parse(memory),
                         limits(),
-                        ha == null ? null : PlacementSpec.Ha.parse(ha));
+                        ha == null ? null : PlacementSpec.Ha.parse(ha),
+                        devices.added(),
+                        devices.removed(),
+                        storage);
+        List<DiskConfig> before =
+                change.remove().disks().isEmpty()
+                        ? List.of()
+                        : storedSpec(node().get(node().resolve(vm).persistentId()))
+                                .devices(DiskConfig.class);
         VmInfo updated = node().update(vm, change);
+        if (change.changesDevices()) {
+            printDevices(updated, change.add(), before);
+        }
         boolean resized = cpus != null || memory != null;
         if (resized) {
             printSize(updated);
         }
-        if (change.limits() != null || !resized && restart == null && ha == null) {
+        if (change.limits() != null
+                || !resized
+                        && restart == null
+                        && ha == null
+                        && storage == null
+                        && !change.changesDevices()) {
             printLimits(updated);
         }
         return ExitStatus.OK;
+    }
+
+    private void printDevices(VmInfo info, DeviceSet added, List<DiskConfig> before) {
+        VmSpec spec = storedSpec(info);
+        for (DiskConfig disk : before) {
+            int copy = disk.location().indexOf("/vms/" + info.id() + "/attached/");
+            if (copy >= 0
+                    && spec.devices(DiskConfig.class).stream()
+                            .noneMatch(other -> other.location().equals(disk.location()))) {
+                io.err()
+                        .println(
+                                "queztl: the VM had its own copy of the disk, which is now in %s/detached on its node."
+                                        .formatted(disk.location().substring(0, copy)));
+            }
+        }
+        if (info.active()
+                && !added.withPorts().isEmpty()
+                && spec.devices(AgentConfig.class).isEmpty()) {
+            io.err()
+                    .println(
+                            "queztl: the VM has no agent, so its guest must look for new devices; in Linux: echo 1 >/sys/bus/pci/rescan");
+        }
+        if (!added.ports().isEmpty() && info.ports() instanceof List<String> ports) {
+            ports.forEach(io.lines()::println);
+        }
     }
 
     private void printSize(VmInfo info) {

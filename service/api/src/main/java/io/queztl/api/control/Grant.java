@@ -39,6 +39,11 @@ final class Grant implements AutoCloseable {
                     "size",
                     "network connect",
                     "network disconnect",
+                    "disk attach",
+                    "interface attach",
+                    "device detach",
+                    "publish",
+                    "unpublish",
                     "migration send");
 
     private @Nullable Path file;
@@ -86,6 +91,8 @@ final class Grant implements AutoCloseable {
                                     CHANGE | CONNECT | LISTEN | KEEP,
                                     sockets.path().resolve("networks"),
                                     "*");
+            case "disk attach", "interface attach", "device detach", "publish", "unpublish" ->
+                    DeviceGrants.add(toDescribe(sockets, vm), sockets, command, arguments);
             // The source forwards late requests to the target, which has its name by then.
             case "migration send" ->
                     to(sockets, vm).allowName(CONNECT | KEEP, sockets.socket(vm), "");

@@ -4,6 +4,7 @@ import io.queztl.api.migration.MigrationStatus;
 import io.queztl.api.migration.RunnerDescription;
 import io.queztl.api.migration.SendRequest;
 import io.queztl.machine.node.NodeActivity;
+import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.EndpointSettings;
 import java.util.List;
 import java.util.Map;
@@ -344,6 +345,65 @@ public sealed interface Operation<R extends Record> {
             ports = Map.copyOf(ports);
         }
     }
+
+    /**
+     * An operation on a disk or an interface of a persistent VM. {@code Node.update} also does the
+     * guest's part.
+     */
+    sealed interface OnDevice extends Operation<Slot> {
+        /** It may wait for a snapshot, and for a disk's server. */
+        @Override
+        default int seconds() {
+            return 6 * ANSWER_SECONDS;
+        }
+
+        @Override
+        default Class<Slot> result() {
+            return Slot.class;
+        }
+    }
+
+    /** Where a device is on the guest's PCI bus. */
+    record Slot(int slot) {}
+
+    /**
+     * Attaches a disk.
+     *
+     * @param mount where later boots mount it, if it is a volume
+     */
+    record DiskAttach(DiskConfig disk, @Nullable String mount) implements OnDevice {}
+
+    /**
+     * Attaches a network interface.
+     *
+     * @param net in the syntax of {@code --net}
+     */
+    record InterfaceAttach(String net) implements OnDevice {}
+
+    /**
+     * Queries the slot of a device.
+     *
+     * @param device its index in the VM's description
+     */
+    record DeviceSlot(int device) implements OnDevice {}
+
+    /**
+     * Detaches the device with this index in the VM's description, which the guest has released.
+     */
+    record DeviceDetach(int device) implements OnDevice {}
+
+    /** Publishes further ports, in the syntax of {@code --publish}. */
+    record Publish(List<String> ports) implements Plain {}
+
+    /** Closes published ports. */
+    record Unpublish(List<String> ports) implements Plain {}
+
+    /**
+     * Makes the VM run only while its node has a lease for it.
+     *
+     * @param on false to undo that, if the VM has never had the lease
+     */
+    record Fence(boolean on) implements Plain {}
 
     /**
      * Grows a disk.

@@ -31,6 +31,13 @@ public final class Operations {
         all.put("disk copy", Operation.DiskCopy.class);
         all.put("network connect", Operation.NetworkConnect.class);
         all.put("network disconnect", Operation.NetworkDisconnect.class);
+        all.put("disk attach", Operation.DiskAttach.class);
+        all.put("interface attach", Operation.InterfaceAttach.class);
+        all.put("device slot", Operation.DeviceSlot.class);
+        all.put("device detach", Operation.DeviceDetach.class);
+        all.put("publish", Operation.Publish.class);
+        all.put("unpublish", Operation.Unpublish.class);
+        all.put("fence", Operation.Fence.class);
         all.put("host ports", Operation.HostPorts.class);
         all.put("balloon", Operation.Balloon.class);
         all.put("snapshot", Operation.Snapshot.class);

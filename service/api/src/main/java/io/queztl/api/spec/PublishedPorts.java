@@ -2,10 +2,14 @@ package io.queztl.api.spec;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.devices.net.PublishedPort;
 import io.queztl.devices.net.user.PortForward;
+import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.NetConfig;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /** Host ports that are forwarded to a guest through its first user-mode interface. */
 public final class PublishedPorts {
@@ -65,6 +69,58 @@ public final class PublishedPorts {
             }
         }
         publish(devices, ports);
+    }
+
+    /**
+     * Returns devices whose first user-mode interface has further ports.
+     *
+     * @throws CommandException if there is no such interface, or a port is published already
+     */
+    public static List<DeviceConfig> with(List<DeviceConfig> devices, List<PortForward> ports) {
+        List<PortForward> published = of(devices);
+        for (PortForward port : ports) {
+            if (published.stream()
+                    .anyMatch(other ->
+                            matches(port, other)
+                                    || port.udp() == other.udp()
+                                            && port.host().getPort() != 0
+                                            && port.host().equals(other.host()))) {
+                throw new CommandException(
+                        ErrorCode.CONFLICT,
+                        "cannot publish %s: the VM has that port already; unpublish it first."
+                                .formatted(port));
+            }
+        }
+        List<DeviceConfig> all = new ArrayList<>(devices);
+        for (int i = 0; i < all.size(); i++) {
+            if (all.get(i) instanceof NetConfig net && net.link() instanceof NetConfig.UserLink) {
+                all.set(
+                        i,
+                        net.forwarding(
+                                Stream.concat(forwards(net).stream(), ports.stream()).toList()));
+                return all;
+            }
+        }
+        throw CommandException.usage("--publish needs a user-mode interface; add --add-net user.");
+    }
+
+    /** Returns devices without the ports that {@linkplain #matches match} one of these. */
+    public static List<DeviceConfig> without(
+            List<DeviceConfig> devices, List<PortForward> patterns) {
+        Predicate<PortForward> stays =
+                port -> patterns.stream().noneMatch(each -> matches(each, port));
+        return devices.stream()
+                .map(device ->
+                        device instanceof NetConfig net
+                                ? net.forwarding(forwards(net).stream().filter(stays).toList())
+                                : device)
+                .toList();
+    }
+
+    /** Whether a port has the numbers of a pattern, whose host port may be 0 for any. */
+    public static boolean matches(PortForward pattern, PortForward port) {
+        return new PublishedPort(port.udp(), port.host(), port.guestPort())
+                .serves(pattern.udp(), pattern.host().getPort(), pattern.guestPort());
     }
 
     /** The ports of all interfaces. */

@@ -11,10 +11,12 @@ import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
+import io.queztl.vmm.config.PciSlot;
 import io.queztl.vmm.config.ShareConfig;
 import io.queztl.vmm.config.VfioConfig;
 import io.queztl.vmm.config.VmConfig;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -44,6 +46,7 @@ import org.jspecify.annotations.Nullable;
  * @param maximum the size up to which the running VM can grow
  * @param nodes null for a guest with one NUMA node
  * @param timeScale how many seconds of the host one second of the guest takes; null for one
+ * @param slots where the devices of a saved machine are; null unless they changed while it ran
  */
 public record VmSpec(
         @Nullable String name,
@@ -62,7 +65,8 @@ public record VmSpec(
         Limits limits,
         Maximum maximum,
         @Nullable NodeLayout nodes,
-        @Nullable Integer timeScale) {
+        @Nullable Integer timeScale,
+        @Nullable List<PciSlot> slots) {
     /**
      * The CPUs and memory up to which a running guest can grow.
      *
@@ -127,6 +131,7 @@ public record VmSpec(
                 inspection,
                 Limits.NONE,
                 Maximum.NONE,
+                null,
                 null,
                 null);
     }
@@ -434,6 +439,36 @@ public record VmSpec(
                     "the VM is not connected to network '%s'.".formatted(network));
         }
         return toBuilder().devices(all).build();
+    }
+
+    /**
+     * Returns a copy with a further device.
+     *
+     * @param mount where the guest mounts it, if it is a volume
+     */
+    public VmSpec withDevice(DeviceConfig device, @Nullable String mount) {
+        Map<String, String> paths = new HashMap<>(mounts);
+        if (mount != null) {
+            paths.put(mountKey(device), mount);
+        }
+        return toBuilder().device(device).mounts(paths).build();
+    }
+
+    /** Returns a copy without one of {@link #devices}. */
+    public VmSpec withoutDevice(int index) {
+        List<DeviceConfig> all = new ArrayList<>(devices);
+        Map<String, String> paths = new HashMap<>(mounts);
+        paths.remove(mountKey(all.remove(index)));
+        return toBuilder().devices(all).mounts(paths).build();
+    }
+
+    /** Returns a device's key in {@link #mounts}; empty if it cannot have one. */
+    public static String mountKey(DeviceConfig device) {
+        return switch (device) {
+            case ShareConfig share -> share.tag();
+            case DiskConfig disk when DiskVolumes.isVolume(disk) -> disk.serial();
+            default -> "";
+        };
     }
 
     /** The devices of one kind, in order. */

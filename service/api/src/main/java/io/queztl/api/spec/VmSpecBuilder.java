@@ -12,6 +12,7 @@ import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
+import io.queztl.vmm.config.PciSlot;
 import io.queztl.vmm.config.VmConfig;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -50,6 +51,7 @@ public final class VmSpecBuilder {
     private VmSpec.Maximum maximum = VmSpec.Maximum.NONE;
     private @Nullable NodeLayout nodes;
     private @Nullable Integer timeScale;
+    private @Nullable List<PciSlot> slots;
 
     VmSpecBuilder(Guest guest) {
         this.guest = guest;
@@ -73,6 +75,7 @@ public final class VmSpecBuilder {
         maximum = spec.maximum();
         nodes = spec.nodes();
         timeScale = spec.timeScale();
+        slots = spec.slots();
     }
 
     /** Sets the VM's name; null for any free name. */
@@ -162,6 +165,12 @@ public final class VmSpecBuilder {
     /** Sets how many seconds of the host one second of the guest takes. */
     public VmSpecBuilder timeScale(int value) {
         timeScale = value == 1 ? null : value;
+        return this;
+    }
+
+    /** Sets where the devices of a saved machine are; null for slot after slot. */
+    public VmSpecBuilder slots(@Nullable List<PciSlot> value) {
+        slots = value;
         return this;
     }
 
@@ -308,6 +317,7 @@ public final class VmSpecBuilder {
                 limits,
                 maximum,
                 nodes,
-                timeScale);
+                timeScale,
+                slots);
     }
 }

@@ -221,12 +221,14 @@ public record Volume(
     public static List<DeviceConfig> devices(List<Volume> volumes) {
         List<DeviceConfig> devices = new ArrayList<>();
         for (Volume volume : volumes) {
-            devices.add(
-                    volume.disk == null
-                            ? volume.share(devices.size())
-                            : DiskVolumes.device(volume, volume.disk, devices.size()));
+            devices.add(volume.device(devices.size()));
         }
         return devices;
+    }
+
+    /** Returns the device of this volume, whose tag or serial number ends with the index. */
+    public DeviceConfig device(int index) {
+        return disk == null ? share(index) : DiskVolumes.device(this, disk, index);
     }
 
     private ShareConfig share(int index) {

@@ -24,7 +24,8 @@ class SpecCoverageTest {
     /** Each record with the components that were considered; * if it is a need as a whole. */
     private static final String CONSIDERED =
             """
-            VmSpec name guest cpus memoryBytes cpuModel accelerator devices mounts patience tty interactive restarts inspection limits maximum nodes timeScale
+            VmSpec name guest cpus memoryBytes cpuModel accelerator devices mounts patience tty interactive restarts inspection limits maximum nodes timeScale slots
+            PciSlot device slot
             NodeLayout count transport
             Maximum cpus memoryBytes elastic
             Elastic allCpus onDemand diskBytes

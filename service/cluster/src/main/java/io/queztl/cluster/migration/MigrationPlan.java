@@ -315,10 +315,7 @@ final class MigrationPlan {
 
     /** A restored VM has overlays in its folder in place of the disks that it writes. */
     private boolean isUsersFile(DiskConfig disk) {
-        return !disk.format().remote()
-                && !(RestoredState.of(vm.folder()).exists()
-                        && (disk.location().startsWith("restored/")
-                                || RestoredState.isReplaced(disk)));
+        return !disk.format().remote() && !RestoredState.of(vm.folder()).hasOverlay(disk);
     }
 
     /** Adds what the machine has open but the spec does not name, as after a rollback. */

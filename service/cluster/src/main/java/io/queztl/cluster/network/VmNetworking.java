@@ -16,6 +16,7 @@ import io.queztl.cluster.state.NetworkChange;
 import io.queztl.cluster.state.NetworkChange.Address;
 import io.queztl.cluster.state.NetworkChange.ReserveNetworking;
 import io.queztl.devices.net.user.PortForward;
+import io.queztl.store.network.Reservation;
 import io.queztl.store.network.Reservation.Port;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.vmm.config.Membership;
@@ -25,6 +26,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -80,6 +82,50 @@ public final class VmNetworking {
             List<Port> ports = missing(vmId, PortChoice.requested(spec, cluster.home()), askedOn);
             return commit(new ReserveNetworking(vmId, addresses, ports), true, false);
         });
+    }
+
+    /**
+     * Releases a VM's ports that fulfil one of these requests, and returns when they are closed.
+     */
+    public void releasePorts(String vmId, List<PortForward> requests) throws InterruptedException {
+        release(vmId, port -> requests.stream().anyMatch(request -> serves(port, request)));
+    }
+
+    /**
+     * Releases the addresses that a VM does not use, and the ports that it has neither used before
+     * nor does now.
+     */
+    public void releaseUnused(String vmId, VmSpec spec, Reservation before)
+            throws InterruptedException {
+        List<PortForward> used = PublishedPorts.of(spec.devices());
+        release(
+                vmId,
+                port ->
+                        !before.ports().contains(port)
+                                && used.stream().noneMatch(request -> serves(port, request)));
+        for (String network :
+                cluster.store().current().networks().reservation(vmId).addresses().keySet()) {
+            if (spec.networks().stream().noneMatch(each -> each.network().equals(network))) {
+                cluster.store().commit(new NetworkChange.ReleaseAddress(vmId, network));
+            }
+        }
+    }
+
+    private static boolean serves(Port port, PortForward request) {
+        return port.published()
+                .serves(request.udp(), request.host().getPort(), request.guestPort());
+    }
+
+    private void release(String vmId, Predicate<Port> which) throws InterruptedException {
+        List<Port> ports =
+                cluster.store().current().networks().reservation(vmId).ports().stream()
+                        .filter(which)
+                        .toList();
+        if (!ports.isEmpty()) {
+            long index =
+                    cluster.store().commit(new NetworkChange.ReleasePorts(vmId, ports)).index();
+            nodes.tell(nodes.members(), node -> node.sync(index));
+        }
     }
 
     /**
@@ -168,14 +214,7 @@ public final class VmNetworking {
     private List<Port> missing(String vmId, List<PortForward> requests, String askedOn) {
         List<Port> reserved = cluster.store().current().networks().reservation(vmId).ports();
         return requests.stream()
-                .filter(request ->
-                        reserved.stream()
-                                .noneMatch(port ->
-                                        port.published()
-                                                .serves(
-                                                        request.udp(),
-                                                        request.host().getPort(),
-                                                        request.guestPort())))
+                .filter(request -> reserved.stream().noneMatch(port -> serves(port, request)))
                 .map(request -> Port.of(request, askedOn))
                 .toList();
     }

@@ -28,7 +28,7 @@ public record ClusterState(
         Groups groups,
         Volumes volumes) {
     /** The highest {@link Change#version} that this Queztl supports. */
-    public static final int VERSION = 3;
+    public static final int VERSION = 4;
 
     /** The state before the first change. */
     public static final ClusterState EMPTY =

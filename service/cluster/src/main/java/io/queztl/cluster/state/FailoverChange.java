@@ -19,7 +19,7 @@ public sealed interface FailoverChange extends Change {
     }
 
     /**
-     * Changes the mode of a stopped VM.
+     * Changes the mode of a VM that is stopped or fenced.
      *
      * @param definition the new value of {@link VmRecord#definition}
      */

@@ -17,6 +17,9 @@ public sealed interface NetworkChange extends Change {
     /** The state version since which nodes know IPv6, endpoint settings and names with spaces. */
     int IPV6_VERSION = 3;
 
+    /** The state version since which nodes change the devices and ports of a VM. */
+    int DEVICES_VERSION = 4;
+
     /** Adds a network whose name and subnet no other has. */
     record CreateNetwork(NetworkInfo network) implements NetworkChange {
         @Override
@@ -103,6 +106,33 @@ public sealed interface NetworkChange extends Change {
                             new Reservation(
                                     ClusterState.with(own.addresses(), network, null),
                                     own.ports())));
+        }
+    }
+
+    /** Releases those of these ports that a VM has. */
+    record ReleasePorts(String vm, List<Reservation.Port> ports) implements NetworkChange {
+        /** Copies the list. */
+        public ReleasePorts {
+            ports = List.copyOf(ports);
+        }
+
+        @Override
+        public int version() {
+            return DEVICES_VERSION;
+        }
+
+        @Override
+        public ClusterState apply(ClusterState state) {
+            Networks now = Networks.of(state);
+            Reservation own = now.reservation(vm);
+            return state.withNetworks(
+                    now.withReservation(
+                            vm,
+                            new Reservation(
+                                    own.addresses(),
+                                    own.ports().stream()
+                                            .filter(port -> !ports.contains(port))
+                                            .toList())));
         }
     }
 

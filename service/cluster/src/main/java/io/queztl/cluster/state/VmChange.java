@@ -125,7 +125,8 @@ public sealed interface VmChange extends Change {
         return vm;
     }
 
-    private static void requireAtRest(ClusterState state, VmRecord vm, String node) {
+    /** Refuses a VM that is migrating, failing over, or on another node. */
+    static void requireAtRest(ClusterState state, VmRecord vm, String node) {
         state.failovers().requireNotPending(vm);
         if (vm.migration() != null) {
             throw new CommandException(

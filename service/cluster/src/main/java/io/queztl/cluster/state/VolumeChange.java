@@ -36,7 +36,10 @@ public sealed interface VolumeChange extends Change {
         }
     }
 
-    /** Completes a base. Of two with the same content, the later one is deleted. */
+    /**
+     * Completes a base, or the root of a VM that has its record already. Of two bases with the same
+     * content, the later one is deleted.
+     */
     record PublishBase(String location) implements VolumeChange {
         @Override
         public ClusterState apply(ClusterState state) {

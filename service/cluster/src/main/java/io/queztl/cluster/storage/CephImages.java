@@ -57,12 +57,7 @@ public final class CephImages {
         /** Creates the image with the content of a raw image file. */
         void fill(Path file, IntConsumer percent) throws IOException {
             try (DiskImage source = Images.open(file, ImageFormat.RAW, ImageOptions.READ_ONLY)) {
-                ceph.create(name, source.size());
-                try (DiskImage target = ceph.open(name, false)) {
-                    Checkpoints.reach(cluster.home(), "storage-filling");
-                    DiskCopy.copy(source, target, percent);
-                    target.flush();
-                }
+                CephImages.this.fill(name, source, percent);
             }
         }
 
@@ -85,6 +80,16 @@ public final class CephImages {
 
     Ceph ceph() {
         return ceph;
+    }
+
+    /** Creates an image with the content of a disk. */
+    void fill(RbdName name, DiskImage source, IntConsumer percent) throws IOException {
+        ceph.create(name, source.size());
+        try (DiskImage target = ceph.open(name, false)) {
+            Checkpoints.reach(cluster.home(), "storage-filling");
+            DiskCopy.copy(source, target, percent);
+            target.flush();
+        }
     }
 
     boolean isInFlight(String location) {

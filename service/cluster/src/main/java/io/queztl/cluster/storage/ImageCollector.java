@@ -1,5 +1,7 @@
 package io.queztl.cluster.storage;
 
+import io.queztl.api.spec.SharedRoot;
+import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.member.Cluster;
@@ -10,6 +12,8 @@ import io.queztl.cluster.state.Volumes;
 import io.queztl.images.disk.CephException;
 import io.queztl.images.disk.Images;
 import io.queztl.images.disk.RbdName;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;
@@ -82,7 +86,20 @@ public final class ImageCollector implements ClusterPart {
     private boolean isLeftOver(String location, Volumes.Image image) {
         return !images.isInFlight(location)
                 && (image.use() != Volumes.Use.ROOT
-                        || cluster.local().store().folder(image.key()) == null);
+                        || !(cluster.local().store().folder(image.key()) instanceof StoredVm vm)
+                        || isOfFailedMove(location, image, vm));
+    }
+
+    /** Only the root of a move is no clone. */
+    private boolean isOfFailedMove(String location, Volumes.Image image, StoredVm vm) {
+        try {
+            return image.base() == null
+                    && !(SharedRoot.of(VmSpecJson.read(vm.description(), cluster.home()))
+                                    instanceof DiskConfig root
+                            && root.location().equals(location));
+        } catch (CommandException e) {
+            return false; // a damaged VM keeps all
+        }
     }
 
     private static boolean hasLasted(Map<String, Long> since, String location, Duration time) {

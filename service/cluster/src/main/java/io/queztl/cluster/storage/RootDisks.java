@@ -4,6 +4,9 @@ import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.SharedRoot;
 import io.queztl.api.spec.VmSpec;
+import io.queztl.api.spec.VmSpecJson;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.process.Checkpoints;
 import io.queztl.cluster.member.Cluster;
@@ -16,8 +19,18 @@ import io.queztl.guests.distro.DistroImage;
 import io.queztl.guests.oci.ImageMetadata;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.oci.RbdMetadata;
+import io.queztl.guests.oci.RootDisk;
+import io.queztl.images.disk.DiskImage;
+import io.queztl.images.disk.ImageFormat;
+import io.queztl.images.disk.ImageOptions;
+import io.queztl.images.disk.Images;
 import io.queztl.images.disk.RbdName;
+import io.queztl.node.DevicePlan;
+import io.queztl.store.snapshot.CloneSpec;
+import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.transfer.ContentStore;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmLock;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.DisplayConfig;
 import io.queztl.vmm.config.ShareConfig;
@@ -91,6 +104,119 @@ public final class RootDisks {
         try (CephImages.Creation root = create(id, pool, source, steps)) {
             Checkpoints.reach(cluster.home(), "storage-cloned");
             return admission.admit(vm.withSpec(SharedRoot.with(vm.spec(), root.name().toString())));
+        }
+    }
+
+    /**
+     * Moves the root disk of a stopped VM to a pool. The local disk counts until the description
+     * names the complete image, and a repeated call completes an interrupted one.
+     */
+    public void move(StoredVm vm, String storage) throws InterruptedException {
+        RbdName pool;
+        try {
+            pool = RbdName.parsePool(storage);
+        } catch (IllegalArgumentException e) {
+            throw new CommandException(
+                    ErrorCode.INVALID_ARGUMENT,
+                    "--storage takes rbd:POOL, not '%s'.".formatted(storage),
+                    e);
+        }
+        refuseMove(vm.running(), vm, "it is running; stop it first");
+        try (VmLock lock = VmLock.take(vm)) {
+            VmDefinition definition = DevicePlan.requireChangeable(cluster.home(), vm);
+            VmSpec spec = definition.spec();
+            refuseMove(
+                    !cluster.store().latest().vms().containsKey(vm.id()),
+                    vm,
+                    "it has no record in the cluster; 'queztl migrate' gives it one");
+            if (SharedRoot.of(spec) instanceof DiskConfig root) {
+                requireIn(pool, RbdName.parse(root.location()), vm);
+            } else {
+                refuseMove(
+                        !CloneSpec.hasRootDisk(spec.guest())
+                                || spec.guest().persistentDisk() != null,
+                        vm,
+                        "it has none of its own");
+                refuseMove(
+                        definition.placement().failsOver(),
+                        vm,
+                        "its checkpoints have the local one; add --ha=off, and switch that on again afterwards");
+                RbdName root = copyRoot(vm, spec, pool);
+                Checkpoints.reach(cluster.home(), "storage-moved");
+                RestoredState.of(vm.folder()).pinOverlays(spec);
+                lock.writeDescription(
+                        VmSpecJson.write(SharedRoot.with(spec, root.toString()), cluster.home()));
+            }
+            RootDisk.delete(vm.folder());
+        } catch (IOException e) {
+            throw images.failed("move the root disk of VM '%s'".formatted(vm.title()), e);
+        }
+    }
+
+    private static void refuseMove(boolean refused, StoredVm vm, String reason) {
+        if (refused) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "cannot move the root disk of VM '%s': %s.".formatted(vm.title(), reason));
+        }
+    }
+
+    private static void requireIn(RbdName pool, RbdName root, StoredVm vm) {
+        refuseMove(
+                !pool.withImage(root.image()).path().equals(root.path()),
+                vm,
+                "it has the image rbd:%s already".formatted(root.path()));
+    }
+
+    private RbdName copyRoot(StoredVm vm, VmSpec spec, RbdName pool)
+            throws IOException, InterruptedException {
+        Volumes known = cluster.store().current().volumes();
+        if (known.ready(Volumes.Use.ROOT, vm.id()) instanceof String location) {
+            // An interrupted move has left it, and the VM may have run since.
+            RbdName root = RbdName.parse(location);
+            requireIn(pool, root, vm);
+            refuseMove(
+                    !root.image().startsWith(movedPrefix(vm)),
+                    vm,
+                    "the cluster knows %s as its root disk, but its description does not"
+                            .formatted(root));
+            if (images.ceph().exists(root)) {
+                images.ceph().remove(root, true, _ -> {});
+            }
+            fill(root, vm, spec);
+            return root;
+        }
+        try (CephImages.Creation root =
+                images.begin(
+                        pool.withImage(movedPrefix(vm) + CephImages.unique()),
+                        Volumes.Use.ROOT,
+                        vm.id(),
+                        null)) {
+            fill(root.name(), vm, spec);
+            cluster.store().commit(new VolumeChange.PublishBase(root.name().toString()));
+            return root.name();
+        }
+    }
+
+    private static String movedPrefix(StoredVm vm) {
+        return "queztl-root-" + vm.id().substring(0, 12) + "-";
+    }
+
+    private void fill(RbdName root, StoredVm vm, VmSpec spec) throws IOException {
+        Source unused = RootDisk.hasDisk(vm.folder()) ? null : source(spec, _ -> {});
+        try (DiskImage disk =
+                unused == null
+                        ? Images.open(
+                                RootDisk.existing(vm.folder()).location(),
+                                ImageFormat.QCOW2,
+                                new ImageOptions(true, true))
+                        : Images.open(unused.disk(), ImageFormat.RAW, ImageOptions.READ_ONLY)) {
+            images.fill(root, disk, _ -> {});
+        }
+        Map<String, String> metadata =
+                unused == null ? ImageMetadata.ofVm(vm.folder()) : unused.metadata();
+        if (!metadata.isEmpty()) {
+            RbdMetadata.write(images.ceph(), root, metadata);
         }
     }
 

@@ -2,6 +2,7 @@ package io.queztl.cluster.view;
 
 import io.queztl.api.VmDefinition;
 import io.queztl.api.cluster.FailoverService;
+import io.queztl.api.control.Operation;
 import io.queztl.api.spec.PlacementSpec;
 import io.queztl.api.spec.SharedRoot;
 import io.queztl.api.spec.VmSpec;
@@ -10,8 +11,10 @@ import io.queztl.base.ErrorCode;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.FailoverChange;
+import io.queztl.cluster.state.VmChange;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.images.disk.ImageFormat;
+import io.queztl.node.WantedRecord;
 import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
@@ -19,6 +22,7 @@ import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Objects;
 import java.util.function.BiPredicate;
 import java.util.function.Consumer;
@@ -36,11 +40,16 @@ final class FailoverRequests implements FailoverService {
     }
 
     /**
-     * Changes the mode of a stopped VM of this node. At every step, a VM that the cluster would
-     * start elsewhere needs a lease here.
+     * Changes the mode of a VM of this node; a running one can only begin to fail over. At every
+     * step, a VM that the cluster would start elsewhere needs a lease here.
      */
     void setMode(StoredVm vm, PlacementSpec.Ha ha) throws IOException, InterruptedException {
-        try (VmLock _ = VmLock.takeToChangeHa(vm)) {
+        boolean live =
+                ha != PlacementSpec.Ha.OFF
+                        && vm.running()
+                        && List.of(PlacementSpec.Ha.OFF, ha)
+                                .contains(StoredDefinition.placement(vm).ha());
+        try (VmLock _ = live ? null : VmLock.takeToChangeHa(vm)) {
             VmDefinition old = StoredDefinition.read(vm, cluster.home());
             VmDefinition next = old.withPlacement(old.placement().withHa(ha));
             VmRecord record = cluster.store().latest().vms().get(vm.id());
@@ -49,11 +58,20 @@ final class FailoverRequests implements FailoverService {
                         "VM '%s' has no record in the cluster, which --ha needs; 'queztl migrate' gives it one."
                                 .formatted(vm.title()));
             }
+            if (live && record != null) {
+                VmChange.requireAtRest(cluster.store().current(), record, cluster.self());
+                if (record.placement().ha() == ha && old.placement().ha() == ha) {
+                    return;
+                }
+            }
             if (ha != PlacementSpec.Ha.OFF) {
                 FailoverRules.check(cluster, next, vm, cluster.log());
                 StoredDefinition.placement(vm, next.placement());
             }
             try {
+                if (live) {
+                    cluster.local().call(vm.id(), new Operation.Fence(true));
+                }
                 if (record != null) {
                     String text = VmRecords.text(next, cluster.home());
                     cluster.store()
@@ -62,10 +80,24 @@ final class FailoverRequests implements FailoverService {
             } catch (CommandException e) {
                 if (e.code() != ErrorCode.UNAVAILABLE) { // else the commit may still land
                     StoredDefinition.placement(vm, old.placement());
+                    if (live) {
+                        unfence(vm, e);
+                    }
                 }
                 throw e;
             }
             StoredDefinition.placement(vm, next.placement());
+        }
+        if (live) {
+            WantedRecord.awaitStart(cluster.home(), vm, cluster.log());
+        }
+    }
+
+    private void unfence(StoredVm vm, CommandException failure) {
+        try {
+            cluster.local().call(vm.id(), new Operation.Fence(false));
+        } catch (CommandException e) {
+            failure.addSuppressed(e);
         }
     }
 

@@ -1,5 +1,6 @@
 package io.queztl.cluster.view;
 
+import io.queztl.api.DeviceSet;
 import io.queztl.api.ForkOptions;
 import io.queztl.api.RestoreOptions;
 import io.queztl.api.SnapshotService;
@@ -9,10 +10,16 @@ import io.queztl.api.VmRef;
 import io.queztl.api.VmUpdate;
 import io.queztl.api.control.Operation;
 import io.queztl.api.spec.PlacementSpec;
+import io.queztl.api.spec.PublishedPorts;
+import io.queztl.api.spec.VmSpecJson;
 import io.queztl.cluster.member.Cluster;
+import io.queztl.cluster.network.VmNetworking;
 import io.queztl.cluster.scheduler.Demand;
+import io.queztl.cluster.state.ClusterState;
+import io.queztl.cluster.state.VmChange;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.cluster.storage.RootDisks;
+import io.queztl.node.DevicePlan;
 import io.queztl.node.HostPower;
 import io.queztl.node.LocalNode;
 import io.queztl.node.VmPresence;
@@ -167,6 +174,64 @@ final class OwnVms implements VmOwner {
         return record == null
                 ? local.update(vm, change)
                 : records.rename(record, name, () -> local.update(record.id(), change));
+    }
+
+    @Override
+    public VmInfo updateDevices(String vm, VmUpdate change, String origin)
+            throws IOException, InterruptedException {
+        StoredVm stored = local.store().get(local.resolve(vm).persistentId());
+        // Failover restricts the devices, so it ends first and begins last.
+        if (change.ha() == PlacementSpec.Ha.OFF) {
+            new FailoverRequests(cluster).setMode(stored, PlacementSpec.Ha.OFF);
+        }
+        try {
+            if (change.changesDevices()) {
+                changeDevices(
+                        stored,
+                        VmUpdate.NONE.adding(change.add()).removing(change.remove()),
+                        origin);
+            }
+            if (change.storage() instanceof String pool) {
+                roots.move(stored, pool);
+            }
+        } finally {
+            records.reconcile();
+        }
+        return update(
+                stored.id(),
+                change.adding(DeviceSet.NONE).removing(DeviceSet.NONE).withStorage(null));
+    }
+
+    /**
+     * The VM's process finds its addresses and ports in the cluster's plan, so that changes first.
+     */
+    private void changeDevices(StoredVm vm, VmUpdate change, String origin)
+            throws IOException, InterruptedException {
+        if (!cluster.store().current().vms().containsKey(vm.id())) {
+            local.update(vm.id(), change);
+            return;
+        }
+        ClusterState state = cluster.store().latest();
+        if (state.vms().get(vm.id()) instanceof VmRecord record) {
+            VmChange.requireAtRest(state, record, cluster.self());
+        }
+        DevicePlan _ = DevicePlan.of(cluster.home(), vm, change);
+        VmNetworking networking = new VmNetworking(cluster);
+        try {
+            DeviceSet ports =
+                    DeviceSet.NONE.withPorts(change.remove().ports().toArray(String[]::new));
+            if (!ports.isEmpty()) {
+                networking.releasePorts(vm.id(), PublishedPorts.parse(ports.ports()));
+                local.update(vm.id(), VmUpdate.NONE.removing(ports));
+            }
+            networking.reserve(vm.id(), DevicePlan.alone(cluster.home(), change.add()), origin);
+            local.update(vm.id(), change.removing(change.remove().withPorts()));
+        } finally {
+            networking.releaseUnused(
+                    vm.id(),
+                    VmSpecJson.read(vm.description(), cluster.home()),
+                    state.networks().reservation(vm.id()));
+        }
     }
 
     @Override

@@ -65,6 +65,14 @@ public interface VmOwner {
     /** Changes a VM; a new name must be free in the whole cluster. */
     VmInfo update(String vm, VmUpdate change) throws IOException, InterruptedException;
 
+    /**
+     * Like {@link #update}, with devices, ports and the root disk.
+     *
+     * @param origin the member on which the user made the request
+     */
+    VmInfo updateDevices(String vm, VmUpdate change, String origin)
+            throws IOException, InterruptedException;
+
     /** Starts a VM from a snapshot of this node, and returns its name. */
     String restore(
             String snapshot, RestoreOptions options, String origin, Consumer<String> progress)

@@ -189,6 +189,18 @@ public final class RootDisk {
         }
     }
 
+    /** Deletes the files of a VM whose root disk has moved to Ceph. */
+    public static void delete(Path folder) throws IOException {
+        for (Path file :
+                List.of(
+                        folder.resolve(OF_VM),
+                        file(folder),
+                        folder.resolve(DerivedDisk.OVERLAY),
+                        folder.resolve(BASE))) {
+            DurableFiles.delete(file);
+        }
+    }
+
     /** Describes obvious damage to the files of {@link #ofVm}; null if there is none. */
     public static @Nullable String damage(Path folder) {
         for (String name : List.of(OF_VM, BASE)) {

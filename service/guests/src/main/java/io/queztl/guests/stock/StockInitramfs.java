@@ -8,6 +8,7 @@ import io.queztl.linux.Terminal;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -105,6 +106,11 @@ public final class StockInitramfs {
     /** Returns the script that mounts shared folders, which other kinds of guest use too. */
     public static byte[] shares() throws IOException {
         return resource("shares");
+    }
+
+    /** Returns the shell functions by which a running guest adopts and releases devices. */
+    public static String hotplug() throws IOException {
+        return new String(resource("hotplug"), StandardCharsets.UTF_8);
     }
 
     static byte[] resource(String name) throws IOException {

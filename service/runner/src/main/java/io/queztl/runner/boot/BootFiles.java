@@ -80,6 +80,9 @@ public final class BootFiles implements AutoCloseable {
             throw CommandException.usage(
                     "a GPU needs Debian or an image as the guest, which get its driver.");
         }
+        if (spec.slots() != null && !(spec.guest() instanceof Guest.Saved)) {
+            throw CommandException.usage("only a saved VM has 'slots'; leave them out.");
+        }
         devices = GuestDevices.of(home, spec, stdio.piped());
     }
 

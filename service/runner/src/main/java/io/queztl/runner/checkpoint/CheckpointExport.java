@@ -5,6 +5,7 @@ import io.queztl.api.control.ControlException;
 import io.queztl.api.control.Operation;
 import io.queztl.base.DebugLog;
 import io.queztl.base.json.RecordJson;
+import io.queztl.images.disk.CopyBeforeWrite;
 import io.queztl.images.disk.DiskUnits;
 import io.queztl.images.disk.FrozenImage;
 import io.queztl.images.disk.Images;
@@ -31,6 +32,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,6 +45,7 @@ public final class CheckpointExport {
     private final MigrationAccess machine;
     private final @Nullable GuestAgent agent;
     private final List<DiskConfig> configs;
+    private final List<CopyBeforeWrite> written;
     private final Path folder;
     private final List<String> files = new ArrayList<>();
     private List<FrozenImage> views = List.of();
@@ -61,6 +64,7 @@ public final class CheckpointExport {
         this.machine = machine.migration();
         this.agent = machine.paused() ? null : agent;
         this.configs = configs;
+        written = IntStream.range(0, configs.size()).mapToObj(this.machine::writtenDisk).toList();
         this.folder = folder;
     }
 
@@ -81,7 +85,7 @@ public final class CheckpointExport {
                 files.add(wanted.file());
                 disks.add(
                         new FrozenImage.Request(
-                                machine.writtenDisk(index),
+                                written.get(index),
                                 wanted.since(),
                                 wanted.overBacking()
                                         ? MigratableImage.Baseline.BACKING

@@ -1,5 +1,6 @@
 package io.queztl.runner.control;
 
+import io.queztl.api.VmRef;
 import io.queztl.api.control.ControlConnection;
 import io.queztl.api.control.ControlException;
 import io.queztl.api.control.ControlServer;
@@ -22,11 +23,13 @@ public final class ControlService implements ControlServer.Handler {
     private final TerminalControl terminal;
     private final Snapshotter snapshots;
     private final VmReports reports;
+    private final @Nullable DeviceControl devices;
     private final @Nullable ScreenService screen;
 
     /**
      * Creates the service.
      *
+     * @param devices null if the VM is not persistent
      * @param probes null if the VM has no health check
      * @param screen null if it has no screen
      */
@@ -35,9 +38,11 @@ public final class ControlService implements ControlServer.Handler {
             ResourceControl resources,
             TerminalControl terminal,
             Snapshotter snapshots,
+            @Nullable DeviceControl devices,
             @Nullable HealthProbes probes,
             @Nullable ScreenService screen) {
         this.screen = screen;
+        this.devices = devices;
         this.vm = vm;
         this.resources = resources;
         this.terminal = terminal;
@@ -78,6 +83,13 @@ public final class ControlService implements ControlServer.Handler {
         return screen;
     }
 
+    private DeviceControl devices() throws ControlException {
+        if (devices == null) {
+            throw new ControlException(VmRef.notPersistent(vm.name()));
+        }
+        return devices;
+    }
+
     private Record perform(Operation<?> operation) throws ControlException, InterruptedException {
         switch (operation) {
             case Operation.Info _ -> {
@@ -112,6 +124,18 @@ public final class ControlService implements ControlServer.Handler {
             case Operation.NetworkConnect connect -> {
                 return networks.connect(connect);
             }
+            case Operation.OnDevice request -> {
+                return devices().perform(request);
+            }
+            case Operation.Publish request -> {
+                devices().publish(request.ports());
+                reports.portsChanged();
+            }
+            case Operation.Unpublish request -> {
+                devices().unpublish(request.ports());
+                reports.portsChanged();
+            }
+            case Operation.Fence fence -> devices().fence(fence.on());
             case Operation.NetworkDisconnect leave -> networks.disconnect(leave.network());
             case Operation.HostPorts ports -> networks.hostPorts(ports.ports());
             case Operation.Stop stop -> vm.stop(stop.force());

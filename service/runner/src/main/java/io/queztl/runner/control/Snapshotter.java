@@ -36,6 +36,7 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -50,7 +51,8 @@ public final class Snapshotter {
     private final VmSpec spec;
     private final UnaryOperator<VmSpec> resized;
     private final boolean piped;
-    private final VmConfig config;
+    private volatile VmConfig config;
+    private volatile Map<String, String> mounts;
     private final VirtualMachine machine;
     private final Runnable saved;
     private final ReentrantLock turn = new ReentrantLock();
@@ -89,6 +91,7 @@ public final class Snapshotter {
         this.resized = resized;
         this.piped = piped;
         this.config = config;
+        mounts = spec.mounts();
         this.machine = machine;
         last = origin;
         inherited = vmFolder == null ? readOrigin() : null;
@@ -120,9 +123,9 @@ public final class Snapshotter {
     Operation.Taken take(String vm, long cpus, @Nullable String requested, boolean full)
             throws ControlException, InterruptedException {
         requireRoom(vm);
-        require(Action.SNAPSHOT, "save", description(vm, cpus));
         turn.lockInterruptibly();
         try {
+            require(Action.SNAPSHOT, "save", description(vm, cpus));
             return takeNow(vm, cpus, requested, full);
         } finally {
             turn.unlock();
@@ -182,9 +185,10 @@ public final class Snapshotter {
     void forCopies(String vm, long cpus, String folder)
             throws ControlException, InterruptedException {
         requireRoom(vm);
-        SnapshotManifest description = description(vm, cpus);
-        require(Action.FORK, "fork", description);
+        turn.lockInterruptibly();
         try {
+            SnapshotManifest description = description(vm, cpus);
+            require(Action.FORK, "fork", description);
             Path place = Path.of(folder);
             machine.save(place);
             saved.run();
@@ -194,7 +198,32 @@ public final class Snapshotter {
         } catch (IOException | InvalidPathException e) {
             throw new ControlException(
                     "cannot save VM '%s' in %s: %s.".formatted(vm, folder, e.getMessage()), e);
+        } finally {
+            turn.unlock();
         }
+    }
+
+    /** Keeps snapshots from being taken until {@link #endChange}, and returns the machine. */
+    VmConfig beginChange() throws ControlException, InterruptedException {
+        if (!turn.tryLock(Operation.ANSWER_SECONDS / 2, TimeUnit.SECONDS)) {
+            throw new ControlException(
+                    "cannot change the VM while it is being saved; try again afterwards.");
+        }
+        return config;
+    }
+
+    /**
+     * Notes a change of the devices. The next snapshot is a full one, since disks go by their
+     * index.
+     */
+    void changed(VmConfig next, Map<String, String> paths) {
+        config = next;
+        mounts = paths;
+        last = null;
+    }
+
+    void endChange() {
+        turn.unlock();
     }
 
     private static void require(Action action, String verb, SnapshotManifest machine)
@@ -243,7 +272,13 @@ public final class Snapshotter {
         }
         VmSpec same =
                 resized.apply(
-                                spec.with(null, booted, devices())
+                                spec.toBuilder()
+                                        .name(null)
+                                        .guest(booted)
+                                        .devices(devices())
+                                        .mounts(mounts)
+                                        .slots(machine.hotDevices().slots())
+                                        .build()
                                         .with((int) cpus, spec.memoryBytes()))
                         .with(machine.limits())
                         .with(spec.inspection().ofMachine());

@@ -22,7 +22,7 @@ final class VmReports {
     private final VirtualMachine machine;
     private final ResourceControl resources;
     private final @Nullable HealthProbes probes;
-    private final @Nullable List<String> ports;
+    private volatile @Nullable List<String> ports;
 
     /**
      * @param probes null if the VM has no health check
@@ -32,6 +32,10 @@ final class VmReports {
         this.resources = resources;
         this.probes = probes;
         machine = vm.machine();
+        ports = PortReports.list(machine);
+    }
+
+    synchronized void portsChanged() {
         ports = PortReports.list(machine);
     }
 

@@ -47,6 +47,14 @@ public final class LeaseWatch implements Permit {
     private final VirtualMachine machine;
     private final PrintStream log;
 
+    /**
+     * A VM that gets {@code --ha} while it runs is in no lease at first, although it has not been
+     * taken.
+     */
+    private volatile boolean awaitsFirst;
+
+    private volatile boolean cancelled;
+
     private LeaseWatch(StoredVm stored, LeaseCheck check, VirtualMachine machine, PrintStream log) {
         this.stored = stored;
         this.check = check;
@@ -100,20 +108,45 @@ public final class LeaseWatch implements Permit {
     /** Fences a machine that has not started yet, until it has ended. */
     public static void start(
             StoredVm stored, LeaseCheck check, VirtualMachine machine, PrintStream log) {
+        new LeaseWatch(stored, check, machine, log).begin();
+    }
+
+    /** Fences a running machine, which is paused until its node's lease covers it. */
+    public static LeaseWatch startLate(
+            Home home, StoredVm stored, VirtualMachine machine, PrintStream log)
+            throws IOException {
+        LeaseCheck check =
+                new LeaseCheck(
+                        stored.id(),
+                        stored.place().epoch(),
+                        BootClock::nanos,
+                        LeaseFile.of(home)::read);
         LeaseWatch watch = new LeaseWatch(stored, check, machine, log);
-        machine.permit(watch);
-        Thread.ofPlatform().daemon().name("queztl-lease").start(watch::endIfTaken);
-        Thread.ofPlatform().daemon().name("queztl-lease-pause").start(watch::pauseWhileExpired);
+        watch.awaitsFirst = true;
+        watch.begin();
+        return watch;
+    }
+
+    /** Undoes {@link #startLate}; returns false if the machine has had its lease. */
+    public boolean cancel() {
+        cancelled = awaitsFirst;
+        return cancelled;
+    }
+
+    private void begin() {
+        machine.permit(this);
+        Thread.ofPlatform().daemon().name("queztl-lease").start(this::endIfTaken);
+        Thread.ofPlatform().daemon().name("queztl-lease-pause").start(this::pauseWhileExpired);
     }
 
     @Override
     public boolean holds() {
-        return check.holds();
+        return cancelled || check.holds();
     }
 
     @Override
     public boolean await() {
-        while (!check.holds()) {
+        while (!holds()) {
             if (machine.ended()) {
                 // The source of a migration still has to close the disks that it has copied.
                 return stored.place().state() == Place.State.LEFT;
@@ -124,8 +157,10 @@ public final class LeaseWatch implements Permit {
     }
 
     private void endIfTaken() {
-        while (!machine.ended()) {
-            if (!check.holds() && isTaken()) {
+        while (!machine.ended() && !cancelled) {
+            if (check.holds()) {
+                awaitsFirst = false;
+            } else if (!awaitsFirst && isTaken()) {
                 log.println(
                         "queztl: the cluster has taken the VM from this process, which ends without writing to its disks.");
                 Runtime.getRuntime().halt(STATUS);
@@ -141,8 +176,8 @@ public final class LeaseWatch implements Permit {
 
     private void pauseWhileExpired() {
         try {
-            while (!machine.ended()) {
-                if (!check.holds()) {
+            while (!machine.ended() && !cancelled) {
+                if (!holds()) {
                     pause();
                 }
                 LockSupport.parkNanos(POLL_NANOS);
@@ -155,7 +190,7 @@ public final class LeaseWatch implements Permit {
     private void pause() throws InterruptedException {
         try (VirtualMachine.Hold _ = machine.hold()) {
             // A migrating VM's log has moved, and its lease ends as a matter of course.
-            boolean announced = stored.isHere();
+            boolean announced = stored.isHere() && !awaitsFirst;
             if (announced) {
                 log.println("queztl: the VM is paused, because its node's lease has run out.");
             }

@@ -130,6 +130,8 @@ public final class MigrationControl implements ControlServer.Handler {
                     true;
             // A viewer stays for as long as it likes, and must not hold up a migration.
             case Operation.Display _, Operation.Screen _, Operation.Screenshot _ -> true;
+            // A migration that has begun meanwhile must not leave the VM paused.
+            case Operation.Fence fence -> !fence.on();
             case Operation.Limit limit -> limit.limits() == null;
             case Operation.Balloon balloon -> balloon.bytes() == null;
             case Operation.Size size -> size.cpus() == null && size.memoryBytes() == null;
@@ -186,11 +188,14 @@ public final class MigrationControl implements ControlServer.Handler {
             beginChange(request);
         }
         try {
-            new CheckpointExport(
-                            vm.machine(),
-                            vm.built().agent(),
-                            vm.disks().configs(),
-                            vm.lock().vm().folder())
+            vm.machine()
+                    .hotDevices()
+                    .whileUnchanged(() ->
+                            new CheckpointExport(
+                                    vm.machine(),
+                                    vm.built().agent(),
+                                    vm.disks().configs(),
+                                    vm.lock().vm().folder()))
                     .serve(request, connection, () -> endChange(request));
         } finally {
             endChange(request);

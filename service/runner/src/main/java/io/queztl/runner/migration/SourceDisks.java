@@ -73,6 +73,7 @@ final class SourceDisks {
     private boolean isSharedRoot(Guest guest, DiskConfig first) {
         return guest instanceof Guest.Image image
                 && image.persist() == null
+                && !first.format().remote()
                 && !Path.of(first.location()).startsWith(folder)
                 && RootDisk.hasDisk(folder);
     }

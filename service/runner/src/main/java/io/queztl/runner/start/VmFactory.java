@@ -127,6 +127,7 @@ public final class VmFactory implements AutoCloseable {
                 new MachineBuilder(config, accelerator.accelerator())
                         .firmwareDebug(io.err())
                         .networks(networks)
+                        .slots(spec.slots())
                         .console(console)
                         .second(status);
         if (!config.devices(GpuConfig.class).isEmpty()) {

@@ -70,7 +70,7 @@ public final class CloneSpec {
             }
             index++;
         }
-        return saved.with(name, guest, devices);
+        return saved.toBuilder().name(name).guest(guest).devices(devices).slots(null).build();
     }
 
     private static boolean hasSavedRoot(VmSpec saved) {
@@ -85,7 +85,7 @@ public final class CloneSpec {
     }
 
     /** Returns whether the runner adds a root disk before the disks of the definition. */
-    static boolean hasRootDisk(Guest guest) {
+    public static boolean hasRootDisk(Guest guest) {
         return guest instanceof Guest.Image
                 || guest instanceof Guest.Debian
                 || guest instanceof Guest.Distro;

@@ -48,6 +48,7 @@ public final class RestoredState {
     /** Outside the folder, because it is about the definition, which a rollback keeps. */
     private static final String UNTRUSTED = "untrusted";
 
+    private static final String OVERLAYS = "overlays.json";
     private static final String WORK = ".restored-";
 
     private final Path vmFolder;
@@ -61,6 +62,13 @@ public final class RestoredState {
      * @param ports the host ports of the VM's last run, in the syntax of {@code --publish}
      */
     public record Resume(@Nullable String identity, List<String> ports) {}
+
+    /**
+     * Which disks have an overlay, once the VM's disks are no longer those of its snapshot.
+     *
+     * @param disks the location in the definition for each overlay's index; empty if it has none
+     */
+    public record Overlays(List<String> disks) {}
 
     private RestoredState(Path vmFolder) {
         this.vmFolder = vmFolder;
@@ -268,18 +276,62 @@ public final class RestoredState {
             checkBase(0);
         }
         List<DeviceConfig> devices = new ArrayList<>(definition.devices());
-        int index = 0;
+        List<String> overlays = overlays(definition);
         for (int i = 0; i < devices.size(); i++) {
-            if (devices.get(i) instanceof DiskConfig disk) {
-                if (isOwn(disk) || isReplaced(disk)) {
-                    checkBase(index - first);
-                    devices.set(i, disk.overlaid(folder.resolve(overlayName(index)).toString()));
-                }
-                index++;
+            if (devices.get(i) instanceof DiskConfig disk && overlays.contains(disk.location())) {
+                int index = overlays.indexOf(disk.location());
+                checkBase(index - first);
+                devices.set(i, disk.overlaid(folder.resolve(overlayName(index)).toString()));
             }
         }
         return definition.with(
                 definition.name(), CloneSpec.onOwnRoot(definition.guest(), null), devices);
+    }
+
+    private List<String> overlays(VmSpec definition) throws IOException {
+        return Files.exists(folder.resolve(OVERLAYS))
+                ? pinned()
+                : definition.devices(DiskConfig.class).stream()
+                        .map(disk -> isOwn(disk) || isReplaced(disk) ? disk.location() : "")
+                        .toList();
+    }
+
+    private List<String> pinned() throws IOException {
+        return VmFile.read(folder.resolve(OVERLAYS), Overlays.class).disks();
+    }
+
+    /**
+     * Records which disk has which overlay. It must precede each change of the definition's disks.
+     */
+    public void pinOverlays(VmSpec definition) throws IOException {
+        if (exists()) {
+            List<String> present =
+                    definition.devices(DiskConfig.class).stream()
+                            .map(DiskConfig::location)
+                            .toList();
+            VmFile.write(
+                    folder.resolve(OVERLAYS),
+                    new Overlays(
+                            overlays(definition).stream()
+                                    .map(each -> present.contains(each) ? each : "")
+                                    .toList()));
+        }
+    }
+
+    /** Returns whether the VM has an overlay in place of a disk of its definition. */
+    public boolean hasOverlay(DiskConfig disk) {
+        try {
+            return exists()
+                    && (Files.exists(folder.resolve(OVERLAYS))
+                            ? pinned().contains(disk.location())
+                            : isOwn(disk) || isReplaced(disk));
+        } catch (IOException e) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "cannot read %s: %s; restore the file, or roll the VM back."
+                            .formatted(folder.resolve(OVERLAYS), CacheFolder.reason(e)),
+                    e);
+        }
     }
 
     private void checkBase(int savedIndex) throws IOException {

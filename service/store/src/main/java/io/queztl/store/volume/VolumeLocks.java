@@ -10,12 +10,13 @@ import io.queztl.images.disk.ImageFormat;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.ShareConfig;
 import java.nio.file.Path;
-import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 
 /** The shared locks by which a running VM protects its volumes from deletion. */
 public final class VolumeLocks implements AutoCloseable {
-    private final List<LockFile> held = new ArrayList<>();
+    private final Map<Path, LockFile> held = new HashMap<>();
 
     private VolumeLocks() {}
 
@@ -48,15 +49,24 @@ public final class VolumeLocks implements AutoCloseable {
     }
 
     private void use(Path folder) {
-        if (VolumeStore.use(folder) instanceof LockFile lock) {
-            held.add(lock);
+        if (!held.containsKey(folder) && VolumeStore.use(folder) instanceof LockFile lock) {
+            held.put(folder, lock);
+        }
+    }
+
+    /** Unlocks the volume of a disk that has been detached. */
+    public synchronized void release(DiskConfig disk, Home home) {
+        if (DiskVolumes.name(disk, home) instanceof String name
+                && held.remove(VolumePaths.folder(home, name)) instanceof LockFile lock) {
+            lock.close();
         }
     }
 
     @Override
-    public void close() {
-        for (LockFile lock : held) {
+    public synchronized void close() {
+        for (LockFile lock : held.values()) {
             lock.close();
         }
+        held.clear();
     }
 }

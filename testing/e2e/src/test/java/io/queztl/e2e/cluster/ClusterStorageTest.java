@@ -1,7 +1,12 @@
 package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.queztl.api.DeviceSet;
+import io.queztl.api.Node;
+import io.queztl.api.StopOptions;
+import io.queztl.api.VmUpdate;
 import io.queztl.api.backup.BackupInfo;
 import io.queztl.api.backup.BackupPlace;
 import io.queztl.api.backup.BackupService;
@@ -11,6 +16,7 @@ import io.queztl.guests.oci.RootDisk;
 import io.queztl.images.disk.Ceph;
 import io.queztl.images.disk.RbdName;
 import io.queztl.node.LocalNode;
+import io.queztl.node.Nodes;
 import io.queztl.store.vm.VmStore;
 import io.queztl.store.volume.VolumeStore;
 import io.queztl.testkit.LongTest;
@@ -151,7 +157,26 @@ class ClusterStorageTest {
         service.restore(running.name(), place, null, _ -> {});
         first.done("start", "db");
         assertThat(shell("cat /kept /etc/kept")).isEqualTo("root\nmoved\nvolume\n");
+
+        // A restored VM has a local root disk.
+        shell("echo local >>/kept; busybox sync");
+        Node node = Nodes.of(cluster.home(1));
+        VmUpdate move = VmUpdate.NONE.withStorage(STORAGE);
+        assertThatThrownBy(() -> node.update("db", move)).hasMessageContaining("stop it first");
+        node.stop("db", StopOptions.FORCE);
+        second.done("update", "--storage", STORAGE, "db");
+        assertThat(RootDisk.hasDisk(VmStore.of(cluster.home(1)).get("db").folder())).isFalse();
+        assertThat(images("root")).hasSize(1);
+        node.start("db", _ -> {});
+        first.done("volume", "create", "--disk", "--size", "32M", "late");
+        node.update("db", VmUpdate.NONE.adding(DeviceSet.NONE.withVolumes("late:/late")));
+        first.done("migrate", "db", "node2");
+        assertThat(shell("cat /kept; busybox grep -c /late /proc/mounts"))
+                .isEqualTo("root\nmoved\nlocal\n1\n");
+        node.update("db", VmUpdate.NONE.removing(DeviceSet.NONE.withVolumes("late")));
+        first.done("volume", "rm", "late");
         first.done("rm", "-f", "db");
+        cluster.await("no root", () -> images("root").isEmpty());
         first.done("volume", "rm", "etc");
     }
 

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 /** Three nodes that a test may freeze and kill, and an image for VMs that fail over. */
 final class FailingCluster implements AutoCloseable {
     final TestCluster nodes;
-    private final String image;
+    final String image;
     private final Map<Integer, List<ProcessHandle>> frozen = new HashMap<>();
 
     /** Leases have their real length, unless the environment stretches them. */

@@ -114,7 +114,20 @@ class FailoverTest {
     @Test
     void folderFromABackup_givesWayToTheCheckpoint_andBecomesAVmOfItsOwn(@TempDir Path backup)
             throws Exception {
-        cluster.run("shop", 3);
+        cluster.on(1)
+                .done(
+                        "run",
+                        "-d",
+                        "-m",
+                        "128M",
+                        "--name=shop",
+                        "--node=node3",
+                        cluster.image,
+                        "sleep",
+                        "9999");
+        String boot = cluster.shell(3, "shop", BOOT_ID);
+        cluster.on(1).done("update", "--ha=on", "shop");
+        assertThat(cluster.shell(3, "shop", BOOT_ID)).isEqualTo(boot);
         cluster.shell(3, "shop", "echo yesterday >/mark; busybox sync");
         cluster.awaitCheckpoint(3, "shop");
         Path folder = Objects.requireNonNull(cluster.stored(3, "shop")).folder();
@@ -409,11 +422,12 @@ class FailoverTest {
         node.refused(USAGE, "--ha=unfenced", "run", "-d", "--ha", "--disk", "nbd://127.0.0.1:1/x");
 
         node.done("run", "-d", "--name=plain", "--node=node2", "-m", "128M", "--agent");
-        node.refused(CONFLICT, "while it runs", "update", "--ha=on", "plain");
+
         node.done("stop", "--force", "plain");
         node.done("update", "--ha=on", "plain");
         node.done("start", "plain");
         cluster.awaitCheckpoint(2, "plain");
+        node.refused(CONFLICT, "while it runs", "update", "--ha=off", "plain");
         node.done("stop", "--force", "plain");
         node.done("update", "--ha=off", "plain");
         node.done("start", "plain");

@@ -149,6 +149,15 @@ public final class PciHostBridge implements Snapshottable<PciHostBridgeState> {
         }
     }
 
+    /**
+     * Takes a function off the bus, with its regions and its interrupt. The vCPUs must be paused.
+     */
+    public void remove(int slot, int function) {
+        if (functions.getAndSet(slot << 3 | function, null) instanceof PciDevice device) {
+            device.writeConfig(PciConfigSpace.COMMAND, 2, PciConfigSpace.COMMAND_INTX_OFF);
+        }
+    }
+
     /** What is plugged in there, or null. */
     public @Nullable PciDevice device(int slot, int function) {
         return functions.get(slot << 3 | function);

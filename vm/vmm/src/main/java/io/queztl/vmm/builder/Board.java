@@ -32,6 +32,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -45,7 +46,8 @@ import org.jspecify.annotations.Nullable;
 final class Board {
     private static final int MAX_LOOKS = 1000;
 
-    final VmConfig config;
+    /** Changes with {@link HotDevices}, as the lists of devices do. */
+    volatile VmConfig config;
 
     /** Closes what the machine has opened. */
     final Closer closer;
@@ -72,16 +74,16 @@ final class Board {
     final Parts parts = new Parts();
 
     /** What was plugged into the PCI bus, in order. */
-    final List<VirtioDevice> devices = new ArrayList<>();
+    final List<VirtioDevice> devices = new CopyOnWriteArrayList<>();
 
     /** The host's devices on the PCI bus. */
     final List<AssignedDevice> assigned = new ArrayList<>();
 
     /** In the order of the configuration. */
-    final List<DiskCopies.Source> disks = new ArrayList<>();
+    final List<DiskCopies.Source> disks = new CopyOnWriteArrayList<>();
 
     /** The images below {@link #disks}. */
-    final List<MigratableImage> images = new ArrayList<>();
+    final List<MigratableImage> images = new CopyOnWriteArrayList<>();
 
     /** The first one is the console. */
     final List<Serial> serialPorts = new ArrayList<>();

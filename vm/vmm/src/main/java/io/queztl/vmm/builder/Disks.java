@@ -35,17 +35,23 @@ final class Disks {
      * @throws VmException if its image cannot be opened
      */
     void add(DiskConfig disk) {
+        add(disk, board.images.size());
+    }
+
+    /** Adds one at an index among the disks. */
+    void add(DiskConfig disk, int index) {
         MigratableImage stored = open(disk);
-        board.images.add(stored);
+        board.images.add(index, stored);
         CopyBeforeWrite opened = new CopyBeforeWrite(stored);
-        board.disks.add(new DiskCopies.Source(disk, opened));
+        board.disks.add(index, new DiskCopies.Source(disk, opened));
         DiskImage watched = new WatchedImage(opened, board.peripherals.disks(), disk.overlay());
-        String name = "disk" + bootOrder.size();
+        String name = slots.name("disk");
         DiskImage image =
                 new MeteredImage(new LimitedImage(watched, board.limiter), name, board.meters);
-        board.closer.add(() -> close(image, disk));
+        Closer closer = board.closer.add(new Closer());
+        closer.add(() -> close(image, disk));
         if (disk.isDisc()) {
-            slots.add(new VirtioScsi(name, board.memory, image), VirtioScsi.PCI_CLASS);
+            slots.add(new VirtioScsi(name, board.memory, image), VirtioScsi.PCI_CLASS, closer);
             bootOrder.add("/pci@i0cf8/scsi@%x/channel@0/disk@0,0".formatted(slots.last()));
             return;
         }
@@ -57,7 +63,8 @@ final class Disks {
                         disk.serial(),
                         Math.min(board.config.cpus(), MAX_QUEUES),
                         !disk.writeThrough()),
-                VirtioBlock.PCI_CLASS);
+                VirtioBlock.PCI_CLASS,
+                closer);
         // As Open Firmware names a disk behind a PCI function: what SeaBIOS and OVMF compare with.
         bootOrder.add("/pci@i0cf8/scsi@%x/disk@0,0".formatted(slots.last()));
     }
@@ -85,7 +92,7 @@ final class Disks {
         }
         ImageOptions options = new ImageOptions(disk.readOnly(), disk.overlay());
         MigratableImage.Opener opener = () -> Images.open(disk.location(), disk.format(), options);
-        IncomingMachine incoming = board.incoming;
+        IncomingMachine incoming = slots.isComplete() ? null : board.incoming;
         MigratableImage.Geometry detached =
                 incoming == null ? null : incoming.detachedDisks().get(board.images.size());
         try {

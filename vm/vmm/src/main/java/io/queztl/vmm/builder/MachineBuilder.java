@@ -22,6 +22,7 @@ import io.queztl.vmm.config.FirmwareConfig;
 import io.queztl.vmm.config.GpuConfig;
 import io.queztl.vmm.config.MemorySize;
 import io.queztl.vmm.config.PanicConfig;
+import io.queztl.vmm.config.PciSlot;
 import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.config.WatchdogConfig;
@@ -30,6 +31,7 @@ import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -49,6 +51,7 @@ public final class MachineBuilder {
     private @Nullable SavedMachine saved;
     private @Nullable Function<GpuConfig, ComputeService> gpus;
     private @Nullable IncomingMachine incoming;
+    private @Nullable List<PciSlot> givenSlots;
 
     /** Builds what {@code config} says, its CPUs made by {@code accelerator}. */
     public MachineBuilder(VmConfig config, Accelerator accelerator) {
@@ -114,6 +117,12 @@ public final class MachineBuilder {
      */
     public MachineBuilder from(SavedMachine machine) {
         saved = machine;
+        return this;
+    }
+
+    /** Places the devices as {@link HotDevices#slots} has returned them. */
+    public MachineBuilder slots(@Nullable List<PciSlot> slots) {
+        givenSlots = slots;
         return this;
     }
 
@@ -232,7 +241,7 @@ public final class MachineBuilder {
         }
         Chipset chipset = new Chipset(board);
         AcpiPm power = chipset.addTimersAndPower();
-        addPci(board, firmware, machine);
+        PciSlots slots = addPci(board, firmware, machine);
         chipset.addSerialPort(console, firmware != null);
         chipset.addSerialPort(second, firmware != null);
         if (config.debugConsole()) {
@@ -243,7 +252,7 @@ public final class MachineBuilder {
         }
         board.complete();
         board.distribute();
-        return new VirtualMachine(board, power::press, accelerator, trace, origin);
+        return new VirtualMachine(board, slots, power::press, accelerator, trace, origin);
     }
 
     private GuestMemory memory(@Nullable FirmwareDevices firmware, Backing backing) {
@@ -260,7 +269,7 @@ public final class MachineBuilder {
         }
     }
 
-    private void addPci(Board board, @Nullable FirmwareDevices firmware, AcpiMachine machine) {
+    private PciSlots addPci(Board board, @Nullable FirmwareDevices firmware, AcpiMachine machine) {
         // The reset register lies among the configuration ports: the bridge passes it on.
         ResetControl reset = new ResetControl(() -> board.reset(new Outcome.Reset()));
         PciHostBridge bridge =
@@ -268,7 +277,7 @@ public final class MachineBuilder {
                         ? new PciHostBridge(board.mmio, board.ports, reset, Layout.ECAM)
                         : firmware.bridge(board, reset);
         board.ports.add(Layout.PCI_CONFIG_PORT, PciHostBridge.PORTS, bridge.ports());
-        PciSlots slots = new PciSlots(board, bridge);
+        PciSlots slots = new PciSlots(board, bridge, givenSlots);
         StandardDevices.add(board.memory, slots);
         OptionalDevices devices = new OptionalDevices(board, slots, console);
         devices.add(saved);
@@ -278,8 +287,10 @@ public final class MachineBuilder {
         } else {
             firmware.add(board, bridge, machine, devices.disks().bootOrder());
         }
-        board.parts.add("reset", reset);
+        board.parts.add(Parts.AFTER_DEVICES, reset);
         board.parts.add("pci", bridge);
+        slots.complete();
+        return slots;
     }
 
     private void load(AcpiMachine machine, Board board) {

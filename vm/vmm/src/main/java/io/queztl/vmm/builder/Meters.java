@@ -27,6 +27,10 @@ public final class Meters {
         return named.meter;
     }
 
+    void remove(String device) {
+        all.removeIf(each -> each.device.equals(device));
+    }
+
     /** All so far. */
     public List<Way> traffic() {
         List<Way> ways = new ArrayList<>();

@@ -20,7 +20,6 @@ final class NetworkDevices {
     private final Board board;
     private final PciSlots slots;
     private final StationAddresses addresses;
-    private int count;
 
     NetworkDevices(Board board, PciSlots slots) {
         this.board = board;
@@ -34,17 +33,18 @@ final class NetworkDevices {
      * @throws VmException if the host cannot give what it is to be connected to
      */
     void add(NetConfig config) {
-        String name = "net" + count++;
+        String name = slots.name("net");
+        Closer closer = board.closer.add(new Closer());
         NetworkBackend backend;
         try {
             NetworkBackend network = open(config);
             if (network instanceof MigratableNetwork user) {
-                board.parts.add(name + ".user", user);
+                board.parts.addOfDevice(name + ".user", user);
                 user.network().onRefused(board.peripherals::refused);
             }
             Path capture = config.capture();
             backend =
-                    board.closer.add(
+                    closer.add(
                             new LimitedNetwork(
                                     capture == null ? network : capturing(network, capture),
                                     board.limiter.netOut,
@@ -60,7 +60,7 @@ final class NetworkDevices {
         MacAddress mac = given == null ? next : given;
         int queues = backend.queues();
         VirtioNet card = new VirtioNet(name, board.memory, backend, mac, config.mtu(), queues);
-        slots.add(card, VirtioNet.PCI_CLASS);
+        slots.add(card, VirtioNet.PCI_CLASS, closer);
         if (config.link() instanceof NetConfig.TapLink) {
             board.networks.addTapCard(card);
         }
@@ -73,7 +73,8 @@ final class NetworkDevices {
 
     private NetworkBackend open(NetConfig config) throws IOException {
         return switch (config.link()) {
-            case NetConfig.UserLink user -> board.networks.open(user, board.incoming != null);
+            case NetConfig.UserLink user ->
+                    board.networks.open(user, board.incoming != null && !slots.isComplete());
             case NetConfig.TapLink tap ->
                     TapNetwork.open(tap.name(), tap.bridge(), tap.queues(), config.mtu());
             case NetConfig.PasstLink passt ->

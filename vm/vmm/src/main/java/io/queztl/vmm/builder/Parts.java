@@ -22,13 +22,48 @@ import java.util.SequencedMap;
  * <p>Guest memory comes before all of them: a restored virtqueue reads it.
  */
 final class Parts {
-    private final SequencedMap<String, Snapshottable<?>> all = new LinkedHashMap<>();
+    /** The name of the first part after the PCI devices. */
+    static final String AFTER_DEVICES = "reset";
+
+    /** Replaced, not changed, once the machine runs. */
+    private volatile SequencedMap<String, Snapshottable<?>> all = new LinkedHashMap<>();
 
     <P extends Snapshottable<?>> P add(String name, P part) {
         if (all.putIfAbsent(name, part) != null) {
             throw new IllegalStateException("duplicate part name " + name);
         }
         return part;
+    }
+
+    /** Adds a part of a PCI device, also to a complete machine. */
+    void addOfDevice(String name, Snapshottable<?> part) {
+        if (!all.containsKey(AFTER_DEVICES)) {
+            add(name, part);
+            return;
+        }
+        SequencedMap<String, Snapshottable<?>> more = new LinkedHashMap<>();
+        all.forEach((other, each) -> {
+            if (other.equals(AFTER_DEVICES)) {
+                more.put(name, part);
+            }
+            more.put(other, each);
+        });
+        all = more;
+    }
+
+    /** Removes the parts of a disk or a network interface. */
+    void removeDevice(String device) {
+        SequencedMap<String, Snapshottable<?>> fewer = new LinkedHashMap<>(all);
+        fewer.keySet().removeIf(name -> name.equals(device) || name.startsWith(device + "."));
+        all = fewer;
+    }
+
+    /** Returns a state for each part: the known one, or else its present one. */
+    SequencedMap<String, Record> completed(Map<String, Record> known) {
+        SequencedMap<String, Record> states = new LinkedHashMap<>();
+        all.forEach((name, part) ->
+                states.put(name, Objects.requireNonNullElseGet(known.get(name), part::state)));
+        return states;
     }
 
     /** Returns the states of all parts, in order; the machine must be paused. */

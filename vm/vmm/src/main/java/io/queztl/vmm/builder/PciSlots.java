@@ -7,8 +7,14 @@ import io.queztl.devices.vfio.HostDevice;
 import io.queztl.devices.virtio.VirtioDevice;
 import io.queztl.devices.virtio.VirtioPci;
 import io.queztl.machine.state.Snapshottable;
+import io.queztl.vmm.config.PciSlot;
 import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.layout.Layout;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /** Plugs devices into bus 0, slot after slot, and gives them addresses as firmware does. */
 final class PciSlots implements StandardDevices.Slots {
@@ -16,7 +22,18 @@ final class PciSlots implements StandardDevices.Slots {
     private final PciHostBridge bridge;
     private int next = Layout.PCI_FIRST_SLOT;
 
-    PciSlots(Board board, PciHostBridge bridge) {
+    private final Map<String, Occupant> occupants = new HashMap<>();
+
+    /** The slots of the machine that this one continues; null if they are taken in order. */
+    private final @Nullable List<PciSlot> given;
+
+    /** Whether the machine has been built. A new device is then hidden until {@link #reveal}. */
+    private boolean complete;
+
+    private record Occupant(int slot, VirtioPci function, Closer closer) {}
+
+    PciSlots(Board board, PciHostBridge bridge, @Nullable List<PciSlot> given) {
+        this.given = given;
         this.board = board;
         this.bridge = bridge;
     }
@@ -28,8 +45,13 @@ final class PciSlots implements StandardDevices.Slots {
      */
     @Override
     public <D extends VirtioDevice & Snapshottable<?>> D add(D device, int classCode) {
-        board.closer.add(device);
-        int slot = take();
+        return add(device, classCode, board.closer);
+    }
+
+    /** Adds a device, which {@code closer} closes. */
+    <D extends VirtioDevice & Snapshottable<?>> D add(D device, int classCode, Closer closer) {
+        closer.add(device);
+        int slot = complete ? free() : given == null ? take() : take(given, device.name());
         VirtioPci function =
                 new VirtioPci(
                         device,
@@ -38,9 +60,12 @@ final class PciSlots implements StandardDevices.Slots {
                         board.ports,
                         board.apics,
                         board.irqs.line(Layout.pciGsi(slot, 0)));
-        bridge.add(slot, 0, function.pci());
-        board.parts.add(device.name() + ".pci", function);
-        board.parts.add(device.name(), device);
+        occupants.put(device.name(), new Occupant(slot, function, closer));
+        if (!complete) {
+            reveal(device);
+        }
+        board.parts.addOfDevice(device.name() + ".pci", function);
+        board.parts.addOfDevice(device.name(), device);
         board.devices.add(device);
         return device;
     }
@@ -66,12 +91,98 @@ final class PciSlots implements StandardDevices.Slots {
 
     private int take() {
         if (next > Layout.PCI_LAST_SLOT) {
-            throw new VmException(
-                    VmException.Code.CONFIGURATION,
-                    "a VM can have at most %d PCI devices; remove some."
-                            .formatted(Layout.PCI_LAST_SLOT - Layout.PCI_FIRST_SLOT + 1));
+            throw full();
         }
         return next++;
+    }
+
+    private int take(List<PciSlot> slots, String device) {
+        for (PciSlot each : slots) {
+            if (each.device().equals(device) && bridge.device(each.slot(), 0) == null) {
+                next = each.slot();
+                return take();
+            }
+        }
+        throw new VmException(
+                VmException.Code.CONFIGURATION,
+                "the saved VM is damaged: 'slots' has no free slot for %s.".formatted(device));
+    }
+
+    private static VmException full() {
+        return new VmException(
+                VmException.Code.CONFIGURATION,
+                "a VM can have at most %d PCI devices; remove some."
+                        .formatted(Layout.PCI_LAST_SLOT - Layout.PCI_FIRST_SLOT + 1));
+    }
+
+    /**
+     * Returns the first of the last run of free slots: a guest that reboots names its devices in
+     * the order of their slots.
+     */
+    int free() {
+        int slot = Layout.PCI_LAST_SLOT;
+        while (bridge.device(slot, 0) != null) {
+            if (--slot < Layout.PCI_FIRST_SLOT) {
+                throw full();
+            }
+        }
+        while (bridge.device(slot - 1, 0) == null) {
+            slot--;
+        }
+        return slot;
+    }
+
+    /** Returns the name for the next device of a kind, such as {@code disk}. */
+    String name(String kind) {
+        if (given != null && !complete) {
+            for (PciSlot each : given) {
+                if (each.device().matches(kind + "[0-9]+")
+                        && !occupants.containsKey(each.device())) {
+                    return each.device();
+                }
+            }
+        }
+        int number = 0;
+        while (occupants.containsKey(kind + number)) {
+            number++;
+        }
+        return kind + number;
+    }
+
+    void complete() {
+        complete = true;
+    }
+
+    boolean isComplete() {
+        return complete;
+    }
+
+    boolean areGiven() {
+        return given != null;
+    }
+
+    int slot(VirtioDevice device) {
+        return occupant(device).slot;
+    }
+
+    private Occupant occupant(VirtioDevice device) {
+        return Objects.requireNonNull(occupants.get(device.name()));
+    }
+
+    /** Lets the guest see a device. */
+    void reveal(VirtioDevice device) {
+        bridge.add(slot(device), 0, occupant(device).function.pci());
+    }
+
+    /** Takes a device out of the paused machine, and returns what closes it. */
+    Closer remove(VirtioDevice device) {
+        Occupant gone = occupant(device);
+        occupants.remove(device.name());
+        bridge.remove(gone.slot, 0);
+        board.parts.removeDevice(device.name());
+        board.meters.remove(device.name());
+        board.devices.remove(device);
+        return gone.closer;
     }
 
     /** The slot that was taken last. */

@@ -19,7 +19,7 @@ import java.lang.foreign.MemorySegment;
  * comes from a saved machine.
  */
 final class PowerOn implements AutoCloseable {
-    private final MachineState state;
+    private volatile MachineState state;
     private final HostFile memory;
 
     /**
@@ -57,6 +57,12 @@ final class PowerOn implements AutoCloseable {
 
     MachineState state() {
         return state;
+    }
+
+    /** Drops the parts that the board has lost, and adds new ones, which must be untouched. */
+    void follow(Board board) {
+        MachineState before = state;
+        state = new MachineState(before.nanos(), board.parts.completed(before.parts()));
     }
 
     HostFile memory() {

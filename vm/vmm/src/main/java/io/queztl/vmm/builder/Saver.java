@@ -334,6 +334,34 @@ final class Saver {
         }
     }
 
+    /** A change of the machine's devices. */
+    interface Alteration {
+        void run() throws InterruptedException;
+    }
+
+    /** Runs one between snapshots, migrations and resets. */
+    void alter(Alteration task) throws InterruptedException {
+        checkNotMigrating("change the devices");
+        if (!saving.tryLock(DEVICE_NANOS, TimeUnit.NANOSECONDS)) {
+            throw new VmException(
+                    VmException.Code.CONFIGURATION,
+                    "cannot change the devices while the VM is being saved; try again afterwards.");
+        }
+        ramAtWork.lock();
+        try {
+            checkNotMigrating("change the devices");
+            if (machine.ended() || !started.getAsBoolean()) {
+                throw new VmException(
+                        VmException.Code.CONFIGURATION,
+                        "cannot change the devices: the VM is starting or ending; try again.");
+            }
+            task.run();
+        } finally {
+            ramAtWork.unlock();
+            saving.unlock();
+        }
+    }
+
     /** Copies a disk as it is now. */
     void copy(DiskCopies.Source disk, Path file) throws IOException, InterruptedException {
         lockSaving("copy the disk");

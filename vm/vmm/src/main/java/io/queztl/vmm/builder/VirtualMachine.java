@@ -65,6 +65,8 @@ public final class VirtualMachine implements AutoCloseable {
     private final Holds holds;
     private final Saver saver;
     private final MigrationAccess migration;
+    private final PciSlots slots;
+    private @Nullable HotDevices hotDevices; // guarded by this
 
     private final AtomicBoolean restarting = new AtomicBoolean();
 
@@ -88,6 +90,7 @@ public final class VirtualMachine implements AutoCloseable {
      */
     VirtualMachine(
             Board board,
+            PciSlots slots,
             Runnable powerButton,
             Accelerator accelerator,
             @Nullable Consumer<String> trace,
@@ -95,6 +98,7 @@ public final class VirtualMachine implements AutoCloseable {
         this.origin = origin;
         saved = origin != null;
         this.board = board;
+        this.slots = slots;
         this.powerButton = powerButton;
         this.accelerator = accelerator;
         events = new VcpuEvents(board);
@@ -272,6 +276,14 @@ public final class VirtualMachine implements AutoCloseable {
         return !holds.by(Holder.BUILDER);
     }
 
+    /** Attaches and detaches disks and network interfaces. */
+    public synchronized HotDevices hotDevices() {
+        if (hotDevices == null) {
+            hotDevices = new HotDevices(this, board, slots, saver);
+        }
+        return hotDevices;
+    }
+
     /** The internals that a migration works with. */
     public MigrationAccess migration() {
         return migration;
@@ -403,7 +415,8 @@ public final class VirtualMachine implements AutoCloseable {
      */
     public MachineBuilder fork(Path folder) throws IOException, InterruptedException {
         save(folder);
-        return MachineBuilder.restore(SavedMachine.in(folder), board.config, accelerator, folder);
+        return MachineBuilder.restore(SavedMachine.in(folder), board.config, accelerator, folder)
+                .slots(hotDevices().slots());
     }
 
     /**

@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -24,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 public final class VmNetworks implements TargetNetworks {
     private final Endpoints endpoints = new Endpoints();
     private final List<UserNetwork> interfaces = new ArrayList<>();
-    private final List<MigratableNetwork> migratable = new ArrayList<>();
+    private final List<MigratableNetwork> migratable = new CopyOnWriteArrayList<>();
     private final List<VirtioNet> tapCards = new ArrayList<>();
     private NetworkFinder finder;
     private volatile List<PublishedPort> clusterPorts = List.of();
@@ -38,7 +39,8 @@ public final class VmNetworks implements TargetNetworks {
      *
      * @param incoming the VM is migrating here, and gets its ports and networks from the source
      */
-    MigratableNetwork open(NetConfig.UserLink link, boolean incoming) throws IOException {
+    synchronized MigratableNetwork open(NetConfig.UserLink link, boolean incoming)
+            throws IOException {
         MigratableNetwork network;
         if (incoming) {
             UserNetwork bare =
@@ -50,6 +52,16 @@ public final class VmNetworks implements TargetNetworks {
         }
         migratable.add(network);
         return network;
+    }
+
+    /** Forgets the user-mode interface with this index, which has been unplugged. */
+    synchronized void removeUserInterface(int index) {
+        interfaces.remove(index);
+        migratable.remove(index);
+    }
+
+    void removeCard(VirtioNet card) {
+        tapCards.remove(card);
     }
 
     void addTapCard(VirtioNet card) {
@@ -233,9 +245,16 @@ public final class VmNetworks implements TargetNetworks {
         try {
             UserNetwork first = interfaces.getFirst();
             first.forward(ownPorts(ports, first::connect));
+            clusterPorts = List.of();
         } catch (IOException e) {
             throw NetworkDevices.failed(e);
         }
+    }
+
+    /** Closes published ports; a host port of 0 stands for any. */
+    public synchronized void closeForwards(List<PortForward> ports) {
+        interfaces.forEach(each -> each.closeForwards(ports));
+        clusterPorts = List.of();
     }
 
     /**

@@ -77,6 +77,12 @@ public record DiskConfig(
         return new DiskConfig(location, format, true, "", false, false, false, true);
     }
 
+    /** Returns a copy with another serial number. */
+    public DiskConfig withSerial(String other) {
+        return new DiskConfig(
+                location, format, readOnly, other, writeThrough, overlay, snapshot, cdrom);
+    }
+
     /** Whether this is a CD-ROM drive. */
     public boolean isDisc() {
         return cdrom != null;

@@ -167,6 +167,22 @@ public record NetConfig(Link link, @Nullable MacAddress mac, int mtu, @Nullable 
         return plain.in(List.of(new Membership(parts[0], aliases, address)));
     }
 
+    /**
+     * Reads {@link #SYNTAX}, except for {@code none}.
+     *
+     * @throws VmException if it is written differently
+     */
+    public static NetConfig parseAny(String text, Path switches) {
+        NetConfig config =
+                text.matches("(user|tap|passt|switch|none)(,.*)?")
+                        ? parse(text, () -> switches)
+                        : named(text);
+        if (config == null) {
+            throw invalid("'none' is not an interface; name a network, or a kind such as 'user'.");
+        }
+        return config;
+    }
+
     /** Returns a copy that is in these named networks, if this is a user-mode interface. */
     public NetConfig in(List<Membership> networks) {
         return link instanceof UserLink user

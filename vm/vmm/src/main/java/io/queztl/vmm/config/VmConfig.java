@@ -4,8 +4,10 @@ import io.queztl.machine.cpu.Topology;
 import io.queztl.vmm.boot.BootRequest;
 import io.queztl.vmm.layout.Layout;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -285,5 +287,27 @@ public record VmConfig(
                     timeScale,
                     spareBytes);
         }
+    }
+
+    /** Returns a copy with a further device, which has this index among those of its kind. */
+    public VmConfig withDevice(DeviceConfig device, int index) {
+        List<DeviceConfig> all = new ArrayList<>(devices);
+        all.add(position(device.getClass(), index), device);
+        return withDevices(all);
+    }
+
+    /** Returns a copy without the device that has this index among those of a kind. */
+    public VmConfig withoutDevice(Class<? extends DeviceConfig> kind, int index) {
+        List<DeviceConfig> all = new ArrayList<>(devices);
+        all.remove(position(kind, index));
+        return withDevices(all);
+    }
+
+    private int position(Class<? extends DeviceConfig> kind, int index) {
+        return IntStream.range(0, devices.size())
+                .filter(i -> kind.isInstance(devices.get(i)))
+                .skip(index)
+                .findFirst()
+                .orElse(devices.size());
     }
 }

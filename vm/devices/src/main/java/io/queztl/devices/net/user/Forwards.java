@@ -53,14 +53,22 @@ final class Forwards {
     }
 
     /**
-     * Listens on all forwarded ports.
+     * Listens on all of these ports, or on none.
      *
      * @throws IOException with an error message if a port is unavailable
      */
     void open(List<PortForward> forwards, UdpTable udp, TcpTable.GuestLookup lookup)
             throws IOException {
-        for (PortForward forward : forwards) {
-            open(forward, false, udp, lookup);
+        int before = ports.size();
+        try {
+            for (PortForward forward : forwards) {
+                open(forward, false, udp, lookup);
+            }
+        } catch (IOException e) {
+            while (ports.size() > before) {
+                ports.removeLast().closer.close(false);
+            }
+            throw e;
         }
     }
 
@@ -154,6 +162,18 @@ final class Forwards {
     void close(boolean keepUdpClients) {
         ports.forEach(port -> port.closer.close(keepUdpClients));
         ports.clear();
+    }
+
+    /** Closes the ports that fulfil a request. TCP connections stay open. */
+    void close(PortForward request) {
+        for (Port port : List.copyOf(ports)) {
+            if (port.published.serves(
+                    request.udp(), request.host().getPort(), request.guestPort())) {
+                port.closer.close(false);
+                ports.remove(port);
+            }
+        }
+        held.removeIf(key -> !key.isValid());
     }
 
     private Port openTcp(PortForward forward, boolean shared) throws IOException {

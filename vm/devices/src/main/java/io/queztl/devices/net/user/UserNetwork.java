@@ -460,6 +460,16 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
         }
     }
 
+    /** Closes forwarded ports; a host port of 0 stands for any. */
+    public void closeForwards(List<PortForward> ports) {
+        loop.lock.lock();
+        try {
+            ports.forEach(forwards::close);
+        } finally {
+            loop.lock.unlock();
+        }
+    }
+
     /** The IPv4 address that the guest has on this interface. */
     public IpAddress guestAddress() {
         loop.lock.lock();

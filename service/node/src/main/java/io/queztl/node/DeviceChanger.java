@@ -1,0 +1,201 @@
+package io.queztl.node;
+
+import io.queztl.api.VmUpdate;
+import io.queztl.api.control.Operation;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.api.spec.VmSpecJson;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.Home;
+import io.queztl.base.files.LockFile;
+import io.queztl.images.disk.Images;
+import io.queztl.linux.DurableFiles;
+import io.queztl.store.snapshot.RestoredState;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmLock;
+import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.config.NetConfig;
+import io.queztl.vmm.config.ShareConfig;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+
+/** Carries out a {@link DevicePlan}: for a stopped VM at once, for a running one step by step. */
+final class DeviceChanger {
+    private final LocalNode node;
+    private final Home home;
+    private final StoredVm vm;
+
+    DeviceChanger(LocalNode node, StoredVm vm) {
+        this.node = node;
+        this.vm = vm;
+        home = node.home();
+    }
+
+    void apply(VmUpdate change) {
+        try (LockFile turn = LockFile.tryExclusive(vm.folder().resolve(".change"))) {
+            if (turn == null) {
+                throw DevicePlan.refused(vm, "another change is in progress; try again afterwards");
+            }
+            if (vm.running()) {
+                applyRunning(change);
+            } else {
+                applyStopped(change);
+            }
+        } catch (IOException e) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "cannot change VM '%s': %s.".formatted(vm.title(), CacheFolder.reason(e)),
+                    e);
+        }
+    }
+
+    private DevicePlan prepare(VmUpdate change) throws IOException {
+        DevicePlan plan = DevicePlan.of(home, vm, change);
+        for (DevicePlan.Step step : plan.steps()) {
+            if (step instanceof DevicePlan.Add add) {
+                requireOnThisNode(add);
+            }
+        }
+        RestoredState.of(vm.folder()).pinOverlays(VmSpecJson.read(vm.description(), home));
+        return plan;
+    }
+
+    private void requireOnThisNode(DevicePlan.Add add) {
+        if (add.device() instanceof DiskConfig disk
+                        && !disk.format().remote()
+                        && !Files.exists(Path.of(disk.location()))
+                || add.device() instanceof ShareConfig share && !Files.exists(share.folder())) {
+            throw DevicePlan.refused(
+                    vm,
+                    "'%s' does not exist on its node; %s"
+                            .formatted(
+                                    add.text(),
+                                    add.mount() == null
+                                            ? "check the path"
+                                            : "fetch it with 'queztl volume move'"));
+        }
+    }
+
+    private void applyStopped(VmUpdate change) throws IOException {
+        try (VmLock lock = VmLock.take(vm)) {
+            DevicePlan plan = prepare(change);
+            lock.writeDescription(VmSpecJson.write(plan.spec(), home));
+            for (DevicePlan.Step step : plan.steps()) {
+                if (step instanceof DevicePlan.Remove remove) {
+                    rescueCopy(remove.device(), plan.spec());
+                }
+            }
+        }
+    }
+
+    private void applyRunning(VmUpdate change) throws IOException {
+        DevicePlan plan = prepare(change);
+        GuestHotplug guest = new GuestHotplug(node, vm, plan.spec());
+        for (DevicePlan.Step step : plan.steps()) {
+            if (obstacle(step, guest) instanceof String what) {
+                throw DevicePlan.refused(
+                        vm, "%s cannot change while it runs; stop it first".formatted(what));
+            }
+        }
+        if (!change.remove().ports().isEmpty()) {
+            node.call(vm.id(), new Operation.Unpublish(change.remove().ports()));
+        }
+        for (DevicePlan.Step step : plan.steps()) {
+            switch (step) {
+                case DevicePlan.Remove remove -> {
+                    detach(remove, guest);
+                    rescueCopy(remove.device(), plan.spec());
+                }
+                case DevicePlan.Add add -> attach(add, guest);
+            }
+        }
+        if (!change.add().ports().isEmpty()) {
+            node.call(vm.id(), new Operation.Publish(change.add().ports()));
+        }
+    }
+
+    private static @Nullable String obstacle(DevicePlan.Step step, GuestHotplug guest) {
+        return switch (step) {
+            case DevicePlan.Remove(_, ShareConfig _, _), DevicePlan.Add(_, ShareConfig _, _) ->
+                    "its folders and folder volumes";
+            case DevicePlan.Add(_, DiskConfig disk, _) when disk.snapshot() ->
+                    "its disks with 'snapshot'";
+            case DevicePlan.Add(_, NetConfig card, _) when card.capture() != null ->
+                    "its interfaces with 'pcap'";
+            case DevicePlan.Add add when add.mount() != null && !guest.hasAgent() ->
+                    "it has no agent, so its volumes";
+            default -> null;
+        };
+    }
+
+    private void attach(DevicePlan.Add add, GuestHotplug guest) throws IOException {
+        guest.loadDriver(add.device());
+        Operation.OnDevice request =
+                add.device() instanceof DiskConfig disk
+                        ? new Operation.DiskAttach(disk, add.mount())
+                        : new Operation.InterfaceAttach(add.text());
+        int slot = node.call(vm.id(), request).slot();
+        try {
+            guest.adopt(slot, add.device(), add.mount());
+        } catch (CommandException e) {
+            try {
+                int last = VmSpecJson.read(vm.description(), home).devices().size() - 1;
+                detach(new DevicePlan.Remove(last, add.device(), null), guest);
+            } catch (CommandException stuck) {
+                e.addSuppressed(stuck);
+                throw new CommandException(
+                        e.code(),
+                        "'%s' stays attached, but: %s".formatted(add.text(), e.getMessage()),
+                        e);
+            }
+            throw e;
+        }
+    }
+
+    private void detach(DevicePlan.Remove remove, GuestHotplug guest) throws IOException {
+        int slot = node.call(vm.id(), new Operation.DeviceSlot(remove.position())).slot();
+        guest.release(slot, remove.mount());
+        try {
+            node.call(vm.id(), new Operation.DeviceDetach(remove.position()));
+        } catch (CommandException e) {
+            try {
+                guest.adopt(slot, remove.device(), remove.mount());
+            } catch (CommandException gone) {
+                e.addSuppressed(gone);
+            }
+            throw e;
+        }
+    }
+
+    /**
+     * After a migration, the only current copy of a disk is in the VM's folder, where the next one
+     * would delete it.
+     */
+    private void rescueCopy(DeviceConfig removed, VmSpec after) throws IOException {
+        if (removed instanceof DiskConfig disk
+                && !disk.format().remote()
+                && after.devices(DiskConfig.class).stream()
+                        .noneMatch(other -> other.location().equals(disk.location()))) {
+            Path file = vm.metadata().folder().resolve(disk.location());
+            if (file.startsWith(vm.folder().resolve("attached")) && Files.exists(file)) {
+                Path folder =
+                        DurableFiles.createFolders(
+                                DataFolder.of(home).resolve("detached").resolve(vm.title()));
+                String name =
+                        disk.serial().matches("\\w[\\w.-]*")
+                                ? disk.serial()
+                                : String.valueOf(file.getFileName());
+                Path target = folder.resolve(name);
+                for (int number = 2; Files.exists(target); number++) {
+                    target = folder.resolve(number + "-" + name);
+                }
+                Images.place(file, target);
+            }
+        }
+    }
+}
