@@ -59,6 +59,9 @@ public final class Frame {
 
     static final int BASES = 128, KEYS = 256, ACCESS = 512;
 
+    /** Another: no hypervisor in the guest can intercept instructions. */
+    static final int NOT_NESTED = 1024;
+
     /** More of them: what {@link Cpu#open} says of FS and GS. */
     static final int OPEN_FS = 1 << Cpu.FS, OPEN_GS = 1 << Cpu.GS;
 
@@ -143,6 +146,9 @@ public final class Frame {
 
     /** GDTR. */
     static final int GDT_LIMIT = 0x55C, GDT_BASE = 0x560;
+
+    /** CR2. */
+    static final int FAULT_ADDRESS = 0x568;
 
     /** The two tables of {@link LargePages}. */
     static final int HUGE_PAGES = 0x600, LARGE_PAGES = 0x800;

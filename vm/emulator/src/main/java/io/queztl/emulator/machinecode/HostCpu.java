@@ -318,6 +318,8 @@ public final class HostCpu {
         }
         interrupts |= (c.cr4 & FSGSBASE) != 0 ? Frame.BASES : 0;
         interrupts |= (c.cr4 & PKE) != 0 ? Frame.KEYS : 0;
+        interrupts |= c.guest == null ? Frame.NOT_NESTED : 0;
+        HOST.putLong(a + Frame.FAULT_ADDRESS, c.cr2);
         HOST.putInt(a + Frame.GDT_LIMIT, c.gdtLimit);
         HOST.putLong(a + Frame.GDT_BASE, c.gdtBase);
         HOST.putInt(a + Frame.PROTECTION_KEYS, c.pkru);

@@ -102,7 +102,8 @@ final class IntegerOperations extends Encoder {
     boolean compareAndExchange(Insn i) {
         int source = i.register(1);
         int target = i.mem ? 0 : i.register(0);
-        if (source >= HIGH || Draft.host(source) == NONE) {
+        boolean borrows = source < HIGH && Draft.host(source) == NONE;
+        if (source >= HIGH || borrows && !i.mem) {
             return false;
         }
         if (target >= HIGH || !i.mem && Draft.host(target) == NONE) {
@@ -124,9 +125,16 @@ final class IntegerOperations extends Encoder {
         if (source == Cpu.RAX && !i.mem) {
             return false;
         }
-        reg = Draft.host(source);
+        reg = borrows ? RDX : Draft.host(source);
+        if (borrows) {
+            a.frame(STORE, 8, RDX, Frame.TEMPORARY);
+            d.load(RDX, source);
+        }
         d.load(RAX, Cpu.RAX);
         encode(i, 0, false);
+        if (borrows) {
+            a.frame(LOAD, 8, RDX, Frame.TEMPORARY);
+        }
         d.store(Cpu.RAX, RAX);
         d.flagsChanged();
         return true;

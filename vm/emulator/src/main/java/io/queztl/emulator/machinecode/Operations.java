@@ -70,6 +70,7 @@ final class Operations extends Encoder {
                     case WRITE_BASE -> system.writeBase(i);
                     case VERIFY_WRITE -> system.verifyWrite(i);
                     case READ_KEYS -> system.readKeys();
+                    case READ_CONTROL -> system.readFaultAddress(i);
                     case SWAP_GS -> system.swapGs();
                     case FILL, COPY -> system.repeat(i, r.way == Rule.Way.COPY);
                     case FILL_ONE, COPY_ONE -> system.element(i, r.way == Rule.Way.COPY_ONE);

@@ -48,6 +48,7 @@ final class Rule {
         READ_BASE,
         WRITE_BASE,
         READ_KEYS,
+        READ_CONTROL,
         READ_TIME,
         READ_TIME_AND_CPU,
         FILL,
@@ -308,6 +309,7 @@ final class Rule {
             case "SystemCalls.rdfsbase", "SystemCalls.rdgsbase" -> Way.READ_BASE;
             case "SystemCalls.wrfsbase", "SystemCalls.wrgsbase" -> Way.WRITE_BASE;
             case "ControlRegisters.rdpkru" -> Way.READ_KEYS;
+            case "ControlRegisters.movFromControl" -> Way.READ_CONTROL;
             case "TimeStamp.rdtsc" -> Way.READ_TIME;
             case "TimeStamp.rdtscp" -> Way.READ_TIME_AND_CPU;
             case "SystemCalls.syscall" -> Way.SYSTEM_CALL;

@@ -17,6 +17,9 @@ import io.queztl.emulator.decode.Insn;
 
 /** Writes instructions of the stack, of system flags, and string instructions. */
 final class SystemOperations extends Encoder {
+    /** A longer string instruction is interpreted, which lets interrupts in. */
+    private static final int MOST_REPEATED_BYTES = 64 << 10;
+
     SystemOperations(Draft d) {
         super(d);
     }
@@ -226,6 +229,18 @@ final class SystemOperations extends Encoder {
         return true;
     }
 
+    /** MOV from CR2, with which a handler of page faults begins. */
+    boolean readFaultAddress(Insn i) {
+        if (d.word != 8 || i.reg != 2 || i.lock) {
+            return false;
+        }
+        require(Frame.SUPERVISOR);
+        require(Frame.NOT_NESTED);
+        a.frame(LOAD, 8, RAX, Frame.FAULT_ADDRESS);
+        d.store(i.modrm & 7 | (i.rex & 1) << 3, RAX);
+        return true;
+    }
+
     /** RDPKRU. */
     boolean readKeys() {
         require(Frame.KEYS);
@@ -283,6 +298,7 @@ final class SystemOperations extends Encoder {
         a.jumpIf(NOT_EQUAL, d.slow());
     }
 
+    /** REP STOS and REP MOVS, in rounds that each stay in one page of both operands. */
     boolean repeat(Insn i, boolean copy) {
         int size = (i.row.opcode & 1) == 0 ? 1 : i.operandSize;
         if (i.addressSize != d.word || i.segmentOverride) {
@@ -293,14 +309,18 @@ final class SystemOperations extends Encoder {
         d.clobber();
         a.registers(0x85, d.word, rcx, rcx); // test
         a.jumpIf(Assembler.EQUAL, done);
-        a.immediate(7, d.word, rcx, 4096 / size);
+        a.immediate(7, d.word, rcx, MOST_REPEATED_BYTES / size);
         a.jumpIf(Assembler.ABOVE, d.slow());
         requireUpwards();
-        inOnePage(RDI, rcx, size);
+        int scale = Integer.numberOfTrailingZeros(size);
+        int round = a.label();
+        a.bind(round);
+        countRound(copy, scale);
+        a.registers(LOAD, d.word, RAX, RDI);
         d.translate(1, true, 1);
         if (copy) {
             a.frame(STORE, 8, RAX, Frame.TEMPORARY);
-            inOnePage(RSI, rcx, size);
+            a.registers(LOAD, d.word, RAX, RSI);
             d.translate(1, false, 1);
             a.frame(STORE, 8, RSI, Frame.TEMPORARY2);
             a.registers(LOAD, 8, RSI, RAX);
@@ -308,7 +328,7 @@ final class SystemOperations extends Encoder {
         }
         a.frame(STORE, 8, RDI, Frame.EXIT);
         a.registers(LOAD, 8, RDI, RAX);
-        a.registers(LOAD, d.word, RCX, rcx);
+        a.frame(LOAD, 4, RCX, Frame.TARGET);
         if (!copy) {
             d.load(RAX, Cpu.RAX);
         }
@@ -319,26 +339,44 @@ final class SystemOperations extends Encoder {
             a.int8(0x48);
         }
         a.int8((copy ? 0xA4 : 0xAA) | (size == 1 ? 0 : 1));
-        int scale = Integer.numberOfTrailingZeros(size);
+        a.frame(LOAD, 4, RCX, Frame.TARGET);
         a.frame(LOAD, 8, RDI, Frame.EXIT);
-        a.memory(LEA, d.word, RDI, RDI, rcx, scale, 0);
+        a.memory(LEA, d.word, RDI, RDI, RCX, scale, 0);
         if (copy) {
             a.frame(LOAD, 8, RSI, Frame.TEMPORARY2);
-            a.memory(LEA, d.word, RSI, RSI, rcx, scale, 0);
+            a.memory(LEA, d.word, RSI, RSI, RCX, scale, 0);
         }
-        a.registers(0x33, 4, rcx, rcx); // xor
+        a.registers(Assembler.SUB, 4, rcx, RCX);
+        a.jumpIf(NOT_EQUAL, round);
         a.bind(done);
         return true;
     }
 
-    /** Leaves an address in rax if as many elements from there on are in one page. */
-    private void inOnePage(int address, int count, int size) {
-        a.memory(LEA, d.word, RAX, address, count, Integer.numberOfTrailingZeros(size), -1);
-        a.registers(0x33, d.word, RAX, address); // xor
-        a.int8(0x48); // test rax, -4096
-        a.int8(0xA9);
-        a.int32(-4096);
-        a.jumpIf(NOT_EQUAL, d.slow());
-        a.registers(LOAD, d.word, RAX, address);
+    /** Stores at {@link Frame#TARGET} how many elements come before the next page of an operand. */
+    private void countRound(boolean copy, int scale) {
+        bytesToNextPage(RAX, RDI);
+        if (copy) {
+            bytesToNextPage(RCX, RSI);
+            atMost(RCX);
+        }
+        if (scale != 0) {
+            a.registers(0xC1, 4, 5, RAX); // shr eax, scale
+            a.int8(scale);
+            a.jumpIf(Assembler.EQUAL, d.slow()); // the element is in two pages
+        }
+        atMost(Draft.host(Cpu.RCX));
+        a.frame(STORE, 4, RAX, Frame.TARGET);
+    }
+
+    private void bytesToNextPage(int target, int address) {
+        a.registers(LOAD, 4, target, address);
+        a.immediate(1, 4, target, -4096); // or
+        a.registers(0xF7, 4, 3, target); // neg
+    }
+
+    /** Lowers eax to a register's value. */
+    private void atMost(int limit) {
+        a.registers(Assembler.CMP, 4, RAX, limit);
+        a.registers(Assembler.MAP_0F | 0x40 | Assembler.ABOVE, 4, RAX, limit); // cmova
     }
 }
