@@ -1,11 +1,18 @@
 package io.queztl;
 
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
 import io.queztl.images.disk.ImageFormat;
+import io.queztl.images.disk.Images;
 import io.queztl.vmm.config.DiskConfig;
+import java.io.IOException;
 import java.nio.file.Path;
 
 /** A disk image for {@link VmBuilder#disk(Disk)}. It is immutable: the methods return copies. */
 public final class Disk {
+    private static final int QCOW2_CLUSTER = 1 << 16;
+    private static final int QCOW2_VERSION = 3;
+
     private final String image;
     private final ImageFormat format;
     private final boolean readOnly;
@@ -39,6 +46,32 @@ public final class Disk {
     }
 
     /**
+     * Creates an empty image now, which takes space only as the guest writes. Deleting it is up to
+     * the caller.
+     *
+     * @throws QueztlException if the file exists, or cannot be created
+     */
+    public static Disk create(Path image, DiskFormat format, MiB size) {
+        Disk disk = of(image, format);
+        Failures.run(() -> {
+            try {
+                if (format == DiskFormat.RAW) {
+                    Images.createRaw(image, size.bytes());
+                } else {
+                    Images.createQcow2(image, size.bytes(), QCOW2_CLUSTER, QCOW2_VERSION);
+                }
+                Images.record(image, disk.format);
+            } catch (IOException e) {
+                throw new CommandException(
+                        ErrorCode.HOST_FAILURE,
+                        "cannot create the disk %s: %s.".formatted(image, Images.reason(e)),
+                        e);
+            }
+        });
+        return disk;
+    }
+
+    /**
      * Returns a disk in Ceph that the guest may write to. It cannot {@link #discardWrites}.
      *
      * @param image {@code POOL[/NAMESPACE]/IMAGE[@SNAPSHOT][:id=USER][:conf=FILE]}
@@ -65,6 +98,18 @@ public final class Disk {
     /** Sets the serial number that the guest sees: at most 20 printable ASCII characters. */
     public Disk serial(String text) {
         return new Disk(image, format, readOnly, discardWrites, writeThrough, text);
+    }
+
+    /** Returns it in the syntax of {@code --disk}. */
+    String text() {
+        return image.replace(",", ",,")
+                + ",format="
+                + format
+                + (readOnly ? ",ro" : "")
+                + (discardWrites ? ",snapshot" : "")
+                + (writeThrough ? ",cache=writethrough" : "")
+                + ",serial="
+                + serial.replace(",", ",,");
     }
 
     DiskConfig config() {

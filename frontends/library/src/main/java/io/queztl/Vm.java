@@ -3,11 +3,15 @@ package io.queztl;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.queztl.api.DeviceSet;
 import io.queztl.api.StopOptions;
 import io.queztl.api.VmDefinition;
+import io.queztl.api.VmDefinitionJson;
 import io.queztl.api.VmInfo;
 import io.queztl.api.VmUpdate;
 import io.queztl.api.control.Operation;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
 import io.queztl.base.process.InputSource;
 import io.queztl.node.GuestFiles;
 import java.io.ByteArrayInputStream;
@@ -49,6 +53,11 @@ public final class Vm implements AutoCloseable {
     /** Returns a builder for a VM on the {@linkplain VmHost#local local host}. */
     public static VmBuilder builder() {
         return VmHost.local().builder();
+    }
+
+    /** Returns a VM on the local host; see {@link VmHost#fromDescription}. */
+    public static Vm fromDescription(String json) {
+        return VmHost.local().fromDescription(json);
     }
 
     /** Starts a VM from a snapshot of {@link #snapshot} or {@code queztl snapshot}. */
@@ -146,6 +155,24 @@ public final class Vm implements AutoCloseable {
     public synchronized boolean isRunning() {
         VmInfo info = handle == null ? null : vm().info();
         return info != null && info.active();
+    }
+
+    /**
+     * Returns the VM's present description, for {@link #fromDescription} and {@code queztl run
+     * --spec}.
+     */
+    public String description() {
+        return Failures.call(() -> {
+            VmDefinition now =
+                    handle == null ? definition : host.node().inspect(vm().id()).definition();
+            if (now == null) {
+                throw new CommandException(
+                        ErrorCode.CONFLICT,
+                        "VM '%s' has no description: it is damaged, or not persistent."
+                                .formatted(name()));
+            }
+            return VmDefinitionJson.write(now, host.home());
+        });
     }
 
     /** Returns how the last run ended; empty if the VM is running or has never run. */
@@ -291,6 +318,63 @@ public final class Vm implements AutoCloseable {
     /** Changes the restart policy. */
     public void restartPolicy(RestartPolicy policy) {
         update(VmUpdate.NONE.withRestart(policy.restart()));
+    }
+
+    /**
+     * Adds a disk to the running or stopped VM. Its serial number is by default its file's name.
+     */
+    public void addDisk(Disk disk) {
+        update(VmUpdate.NONE.adding(DeviceSet.NONE.withDisks(disk.text())));
+    }
+
+    /**
+     * Removes the disk with this serial number, file name or absolute path, unless the guest uses
+     * it.
+     */
+    public void removeDisk(String disk) {
+        update(VmUpdate.NONE.removing(DeviceSet.NONE.withDisks(disk)));
+    }
+
+    /** Mounts a folder or file of the host in the guest; the VM must be stopped. */
+    public void addVolume(Path folder, String path) {
+        update(
+                VmUpdate.NONE.adding(
+                        DeviceSet.NONE.withVolumes(folder.toAbsolutePath() + ":" + path)));
+    }
+
+    /** Mounts a named volume in the guest; in a running VM, only a disk volume. */
+    public void addVolume(String volume, String path) {
+        update(VmUpdate.NONE.adding(DeviceSet.NONE.withVolumes(volume + ":" + path)));
+    }
+
+    /** Removes the volume at a path of the guest; from a running VM, only a disk volume. */
+    public void removeVolume(String path) {
+        update(VmUpdate.NONE.removing(DeviceSet.NONE.withVolumes(path)));
+    }
+
+    /** Adds an interface in the syntax of {@code queztl run --net}, such as a network's name. */
+    public void addInterface(String network) {
+        update(VmUpdate.NONE.adding(DeviceSet.NONE.withNetworks(network)));
+    }
+
+    /** Adds an interface that is connected to a TAP interface of the host. */
+    public void addInterface(Tap tap) {
+        update(VmUpdate.NONE.adding(DeviceSet.NONE.withNetworks(tap.text())));
+    }
+
+    /** Removes the interface with this network, kind, TAP name, MAC address or number. */
+    public void removeInterface(String name) {
+        update(VmUpdate.NONE.removing(DeviceSet.NONE.withNetworks(name)));
+    }
+
+    /** Forwards a port of 127.0.0.1, or with 0 any free one, to a TCP port of the guest. */
+    public void publish(int hostPort, int guestPort) {
+        update(VmUpdate.NONE.adding(DeviceSet.NONE.withPorts(hostPort + ":" + guestPort)));
+    }
+
+    /** Closes the ports that are forwarded to a TCP port of the guest. */
+    public void unpublish(int guestPort) {
+        update(VmUpdate.NONE.removing(DeviceSet.NONE.withPorts(Integer.toString(guestPort))));
     }
 
     private void update(VmUpdate change) {

@@ -12,6 +12,7 @@ import io.queztl.api.spec.VmSpecBuilder;
 import io.queztl.api.spec.Volume;
 import io.queztl.base.process.ShellText;
 import io.queztl.guests.debian.DebianImage;
+import io.queztl.guests.kernel.KernelStore;
 import io.queztl.vmm.config.DisplayConfig;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.NetConfig;
@@ -44,6 +45,7 @@ public final class VmBuilder {
     private @Nullable String user;
     private @Nullable String workingFolder;
     private @Nullable Path kernel;
+    private @Nullable Path kernelModules;
     private @Nullable Path initrd;
     private @Nullable String kernelOptions;
     private @Nullable HealthCheck healthCheck;
@@ -96,9 +98,22 @@ public final class VmBuilder {
         return this;
     }
 
-    /** Boots a kernel file instead of an image: a bzImage, vmlinux or multiboot kernel. */
+    /**
+     * Boots a kernel file: a bzImage, vmlinux or multiboot kernel. For an {@link #image}, {@link
+     * #build} copies it to the host's kernels; its VirtIO and ext4 drivers are built in, or among
+     * the {@link #kernelModules}.
+     */
     public VmBuilder kernel(Path file) {
         kernel = file.toAbsolutePath();
+        return this;
+    }
+
+    /**
+     * Names the modules of the {@link #kernel} of an OCI image: a folder such as {@code
+     * /lib/modules/RELEASE}.
+     */
+    public VmBuilder kernelModules(Path folder) {
+        kernelModules = folder.toAbsolutePath();
         return this;
     }
 
@@ -293,9 +308,19 @@ public final class VmBuilder {
     }
 
     private Guest guest() {
-        Guest.Linux linux = new Guest.Linux(kernelOptions, false, false, false);
+
         boolean ownFiles = kernel != null || initrd != null;
-        refuse(image != null && ownFiles, "kernel() and initrd()", "an image, which has a kernel");
+        refuse(image != null && initrd != null, "initrd()", "an image, which has its own");
+        refuse(
+                kernelModules != null
+                        && (kernel == null || image == null || image.equals(DebianImage.NAME)),
+                "kernelModules()",
+                "a guest that is not an OCI image with kernel()");
+        String imported =
+                image == null || kernel == null
+                        ? null
+                        : KernelStore.of(host.home()).addOnce(kernel, kernelModules).name();
+        Guest.Linux linux = new Guest.Linux(kernelOptions, false, false, false, imported);
         if (image != null && !image.equals(DebianImage.NAME)) {
             ImageOverrides overrides =
                     new ImageOverrides(new LinkedHashMap<>(environment), workingFolder, user, null);

@@ -4,10 +4,13 @@ import io.queztl.api.ForkOptions;
 import io.queztl.api.Node;
 import io.queztl.api.RestoreOptions;
 import io.queztl.api.VmDefinition;
+import io.queztl.api.VmDefinitionJson;
 import io.queztl.api.VmRef;
 import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.cluster.NodeInfo;
 import io.queztl.api.resource.NetworkRequest;
+import io.queztl.api.spec.VmSpecJson;
+import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.node.Launcher;
 import io.queztl.node.LocalNode;
@@ -67,6 +70,26 @@ public final class VmHost {
     /** Returns a builder for a VM on this host. */
     public VmBuilder builder() {
         return new VmBuilder(this);
+    }
+
+    /**
+     * Returns a VM that can {@linkplain Vm#boot boot}, from the JSON that {@code queztl run
+     * --print-spec} prints. It gets no further device, so {@link Vm#exec} needs {@code agent} among
+     * them.
+     *
+     * @throws QueztlException if it describes no valid VM, or has a placement in a cluster
+     */
+    public Vm fromDescription(String json) {
+        return Failures.call(() -> {
+            String source = "the text";
+            VmDefinition definition =
+                    VmDefinitionJson.readDescription(VmSpecJson.parse(json, source), source, home);
+            if (!definition.placement().isDefault()) {
+                throw CommandException.usage(
+                        "the library creates its VMs on its own host; leave 'placement' out.");
+            }
+            return new Vm(this, definition);
+        });
     }
 
     /** Starts a VM from a snapshot, which does not change. */

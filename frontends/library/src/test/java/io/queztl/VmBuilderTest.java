@@ -2,6 +2,7 @@ package io.queztl;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.api.VmDefinition;
 import io.queztl.vmm.config.DiskConfig;
@@ -100,7 +101,27 @@ class VmBuilderTest {
                     case "kernel" -> ofImages + " image volume readOnlyVolume healthCheck";
                     default -> ofImages + " image volume readOnlyVolume healthCheck command";
                 };
-        assertThat(refused).containsExactlyInAnyOrder(expected.split(" "));
+        assertThat(refused).containsExactlyInAnyOrder((expected + " kernelModules").split(" "));
+    }
+
+    @Test
+    void wrongAddressesAndDescriptions_areRefused() {
+        Tap tap = Tap.named("tap0").address("10.0.0.2/24");
+        for (Tap wrong :
+                List.of(
+                        tap.address("10.0.0.2"),
+                        tap.address("10.0.0.2/33"),
+                        tap.hostAddress("10.0.1.1/24"),
+                        tap.hostAddress("10.0.0.1/24").bridge("br0"))) {
+            assertThatThrownBy(() -> host().builder().tap(wrong).build())
+                    .isInstanceOf(QueztlException.class)
+                    .hasMessageContaining("TAP interface");
+        }
+        assertThatThrownBy(() -> guest("debian").tap(tap).build())
+                .hasMessageContaining("set it in the guest");
+        assertThatThrownBy(() -> host().fromDescription("{"))
+                .isInstanceOf(QueztlException.class)
+                .hasMessageContaining("invalid JSON");
     }
 
     @Test

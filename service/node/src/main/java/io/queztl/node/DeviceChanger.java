@@ -10,6 +10,7 @@ import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
+import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.Images;
 import io.queztl.linux.DurableFiles;
 import io.queztl.store.snapshot.RestoredState;
@@ -22,6 +23,7 @@ import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Carries out a {@link DevicePlan}: for a stopped VM at once, for a running one step by step. */
@@ -119,18 +121,29 @@ final class DeviceChanger {
         }
     }
 
-    private static @Nullable String obstacle(DevicePlan.Step step, GuestHotplug guest) {
+    private @Nullable String obstacle(DevicePlan.Step step, GuestHotplug guest) {
         return switch (step) {
             case DevicePlan.Remove(_, ShareConfig _, _), DevicePlan.Add(_, ShareConfig _, _) ->
                     "its folders and folder volumes";
             case DevicePlan.Add(_, DiskConfig disk, _) when disk.snapshot() ->
                     "its disks with 'snapshot'";
+            case DevicePlan.Add(_, DiskConfig disk, _)
+                    when disk.format() == ImageFormat.RBD && !readsCephKeys() ->
+                    "it is confined without Ceph's keys, so its disks in Ceph";
             case DevicePlan.Add(_, NetConfig card, _) when card.capture() != null ->
                     "its interfaces with 'pcap'";
             case DevicePlan.Add add when add.mount() != null && !guest.hasAgent() ->
                     "it has no agent, so its volumes";
             default -> null;
         };
+    }
+
+    /** librados opens its files itself, so no grant can let a confined runner read them. */
+    private boolean readsCephKeys() {
+        return VmSpecJson.read(vm.description(), home).devices(DiskConfig.class).stream()
+                        .anyMatch(disk -> disk.format() == ImageFormat.RBD)
+                || Objects.toString(node.call(vm.id(), new Operation.Info()).confinement(), "off")
+                        .startsWith("off");
     }
 
     private void attach(DevicePlan.Add add, GuestHotplug guest) throws IOException {

@@ -111,6 +111,8 @@ final class GuestHotplug {
             script +=
                     switch (card.link()) {
                         case NetConfig.UserLink _, NetConfig.PasstLink _ -> "configure dhcp";
+                        case NetConfig.TapLink tap when tap.address() != null ->
+                                "configure " + tap.address() + " " + tap.gateway();
                         case NetConfig.TapLink _, NetConfig.SwitchLink _ -> "configure";
                     };
         }

@@ -11,6 +11,10 @@ public final class HostInterface {
     private static final int SOCK_CLOEXEC = 0x80000;
     private static final long SIOCGIFFLAGS = 0x8913;
     private static final long SIOCSIFFLAGS = 0x8914;
+    private static final long SIOCGIFADDR = 0x8915;
+    private static final long SIOCSIFADDR = 0x8916;
+    private static final long SIOCGIFNETMASK = 0x891b;
+    private static final long SIOCSIFNETMASK = 0x891c;
     private static final long SIOCSIFMTU = 0x8922;
     private static final long SIOCGIFINDEX = 0x8933;
     private static final long SIOCBRADDIF = 0x89a2;
@@ -64,14 +68,43 @@ public final class HostInterface {
         request("SIOCBRADDIF", SIOCBRADDIF, bridge, index);
     }
 
+    /**
+     * Sets its first IPv4 address. That needs no privileges if it has this one already.
+     *
+     * @throws LinuxException when the kernel refuses
+     */
+    public void address(int address, int prefixBits) {
+        long own = socketAddress(address);
+        long mask = socketAddress(-1 << Integer.SIZE - prefixBits);
+        try {
+            if (exchange("SIOCGIFADDR", SIOCGIFADDR, name, 0) == own
+                    && exchange("SIOCGIFNETMASK", SIOCGIFNETMASK, name, 0) == mask) {
+                return;
+            }
+        } catch (LinuxException e) {
+            // It has none.
+        }
+        exchange("SIOCSIFADDR", SIOCSIFADDR, name, own);
+        exchange("SIOCSIFNETMASK", SIOCSIFNETMASK, name, mask);
+    }
+
+    /** The first eight bytes of a {@code struct sockaddr_in}. */
+    private static long socketAddress(int address) {
+        return (long) Integer.reverseBytes(address) << Integer.SIZE | AF_INET;
+    }
+
     private static int request(String call, long number, String name, int value) {
+        return (int) exchange(call, number, name, value);
+    }
+
+    private static long exchange(String call, long number, String name, long value) {
         try (Arena local = Arena.ofConfined()) {
             MemorySegment request = Tap.InterfaceRequest.of(local, name);
-            request.set(ValueLayout.JAVA_INT, Tap.InterfaceRequest.VALUE, value);
+            request.set(ValueLayout.JAVA_LONG, Tap.InterfaceRequest.VALUE, value);
             int socket = (int) Tap.Calls.SOCKET.call(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
             try {
                 Tap.Calls.IOCTL.call(call, socket, number, request.address());
-                return request.get(ValueLayout.JAVA_INT, Tap.InterfaceRequest.VALUE);
+                return request.get(ValueLayout.JAVA_LONG, Tap.InterfaceRequest.VALUE);
             } finally {
                 LibcFunction.close(socket);
             }

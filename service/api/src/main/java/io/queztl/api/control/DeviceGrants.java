@@ -33,15 +33,16 @@ final class DeviceGrants {
                         rules.allow(SOCKETS, sockets.path().resolve("networks"), "p*");
                 default -> {}
             }
-        } catch (ControlException | VmException e) {
+        } catch (ControlException | VmException | IllegalArgumentException e) {
             // The runner reports it.
         }
         return rules;
     }
 
     private static void addDisk(AccessRules rules, DiskConfig disk) {
-        if (disk.format() == ImageFormat.NBD) {
-            ImageAccess.allowRemote(rules, disk.location(), disk.format(), Map.of());
+        if (disk.format() == ImageFormat.NBD
+                && ImageAccess.socket(disk.location()) instanceof Path socket) {
+            rules.allow(AccessRules.CONNECT | AccessRules.KEEP, socket);
         } else if (!disk.format().remote()) {
             int read = AccessRules.READ | AccessRules.KEEP;
             Path file = Path.of(disk.location());

@@ -210,6 +210,8 @@ final class NeedFinder {
                 }
                 if (!tap.name().isEmpty()) {
                     add(Kind.NAMED_TAP, "the TAP " + tap.name());
+                } else if (tap.address() != null || tap.hostAddress() != null) {
+                    add(Kind.NAMED_TAP, "a TAP interface with a fixed address");
                 }
                 addVisibleMac();
             }

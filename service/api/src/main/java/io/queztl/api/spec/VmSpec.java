@@ -166,6 +166,7 @@ public record VmSpec(
             throw usage("--check needs a VM with one vCPU; leave -c out.");
         }
         checkMounts(guest, devices, mounts);
+        checkAddresses(guest instanceof Guest.Saved saved ? saved.origin() : guest, devices);
         checkMaximum(guest, cpus, memoryBytes, devices, maximum);
         checkAssigned(
                 devices, maximum.memoryBytes > memoryBytes || maximum.elastic != null, inspection);
@@ -207,6 +208,25 @@ public record VmSpec(
         if ((maximum.memoryBytes > memoryBytes || maximum.elastic != null)
                 && devices.stream().anyMatch(BalloonConfig.class::isInstance)) {
             throw usage("--max-memory has a balloon of its own; leave --balloon out.");
+        }
+    }
+
+    private static void checkAddresses(Guest guest, List<DeviceConfig> devices) {
+        boolean sets =
+                guest instanceof Guest.Stock
+                        || guest instanceof Guest.Image image && !image.init()
+                        || guest instanceof Guest.Kernel own
+                                && own.initrd() == null
+                                && own.exec() != null;
+        for (DeviceConfig device : devices) {
+            if (!sets
+                    && device instanceof NetConfig net
+                    && net.link() instanceof NetConfig.TapLink tap
+                    && tap.address() != null) {
+                throw usage(
+                        "Queztl cannot set the address %s in a guest with its own init; set it in the guest."
+                                .formatted(tap.address()));
+            }
         }
     }
 

@@ -212,16 +212,14 @@ public final class VmSpecBuilder {
     /**
      * Adds an interface that is connected to a TAP interface of the host.
      *
-     * @param tap its name; empty to let the host's kernel choose one
-     * @param bridge the bridge that it joins, or null
-     * @param queues the number of queue pairs
-     * @throws CommandException if a name or the number is invalid
+     * @throws CommandException if a name or the number of queues is invalid
      */
-    public VmSpecBuilder tap(String tap, @Nullable String bridge, int queues) {
-        if (!tap.isEmpty()) {
-            checkInterfaceName(tap);
+    public VmSpecBuilder tap(NetConfig.TapLink tap) {
+        int queues = tap.queues();
+        if (!tap.name().isEmpty()) {
+            checkInterfaceName(tap.name());
         }
-        if (bridge != null) {
+        if (tap.bridge() instanceof String bridge) {
             checkInterfaceName(bridge);
         }
         if (queues < 1 || queues > TapNetwork.MAX_QUEUES) {
@@ -229,7 +227,12 @@ public final class VmSpecBuilder {
                     "a TAP interface has 1 to %d queue pairs, not %d."
                             .formatted(TapNetwork.MAX_QUEUES, queues));
         }
-        return nic(new NetConfig.TapLink(tap, bridge, queues));
+        return nic(tap);
+    }
+
+    /** Adds a TAP interface without addresses. */
+    public VmSpecBuilder tap(String tap, @Nullable String bridge, int queues) {
+        return tap(new NetConfig.TapLink(tap, bridge, queues));
     }
 
     private static void checkInterfaceName(String name) {

@@ -166,7 +166,8 @@ public final class VmSpecJson {
         return read(parse(text, source), source, home);
     }
 
-    private static Map<?, ?> parse(String text, String source) {
+    /** Like {@link #parse(Path)}, for a text that messages call {@code source}. */
+    public static Map<?, ?> parse(String text, String source) {
         Object json;
         try {
             json = Json.parse(text);

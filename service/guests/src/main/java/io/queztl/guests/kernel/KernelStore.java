@@ -1,11 +1,13 @@
 package io.queztl.guests.kernel;
 
+import io.queztl.api.spec.Digest;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.FolderWriter;
 import io.queztl.base.files.Home;
+import io.queztl.base.files.LockFile;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.base.json.FormatVersion;
 import io.queztl.guests.stock.StockModules;
@@ -18,6 +20,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.security.MessageDigest;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
@@ -201,7 +204,26 @@ public final class KernelStore {
      * @throws CommandException if it is not a kernel
      */
     public OwnKernel add(Path file) {
-        String name = String.valueOf(file.getFileName());
+        return add(String.valueOf(file.getFileName()), file, null);
+    }
+
+    /**
+     * Imports a kernel under a name that follows from its content, unless that has been done.
+     *
+     * @param modules the tree of its modules; null if all drivers are built in
+     */
+    public OwnKernel addOnce(Path file, @Nullable Path modules) {
+        try (LockFile _ = LockFile.exclusive(DurableFiles.createFolders(root).resolve(".import"))) {
+            MessageDigest sum = Digest.start();
+            sum.update(String.valueOf(modules).getBytes(StandardCharsets.UTF_8));
+            String name = "file-" + Digest.shown(Digest.ofFile(file, sum));
+            return knows(name) ? get(name) : add(name, file, modules);
+        } catch (IOException e) {
+            throw failed("cannot import the kernel " + file, e);
+        }
+    }
+
+    private OwnKernel add(String name, Path file, @Nullable Path modules) {
         if (!isKernel(file)) {
             throw new CommandException(
                     ErrorCode.BAD_KERNEL,
@@ -213,7 +235,11 @@ public final class KernelStore {
                 "",
                 folder -> {
                     Files.copy(file, folder.resolve(OwnKernel.KERNEL));
-                    StockModules.allBuiltIn(folder, null);
+                    if (modules == null) {
+                        StockModules.allBuiltIn(folder, null);
+                    } else {
+                        StockModules.copy(modules, folder);
+                    }
                 });
     }
 

@@ -1,5 +1,6 @@
 package io.queztl.guests.stock;
 
+import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -182,6 +183,33 @@ final class KernelPackages {
             work.builtIn.addAll(StockModules.drivers());
         } else {
             builtIn.forEach(work::addBuiltIn);
+        }
+        work.write(work.index());
+    }
+
+    /**
+     * Copies the modules that guests need from an installed tree. Without {@code modules.builtin},
+     * what it lacks counts as built in.
+     */
+    static void copy(Path tree, Path folder) throws IOException {
+        KernelPackages work = new KernelPackages(folder);
+        List<Path> files;
+        try (Stream<Path> all = Files.walk(tree.toRealPath())) {
+            files = all.filter(Files::isRegularFile).toList();
+        }
+        Set<String> requested = new HashSet<>(StockModules.drivers());
+        Set<String> sought = new HashSet<>();
+        while (sought.addAll(requested)) {
+            for (Path file : files) {
+                try (InputStream content = new BufferedInputStream(Files.newInputStream(file))) {
+                    work.visit("lib/modules/any/" + file.getFileName(), content, requested);
+                }
+            }
+            work.needs.values().forEach(requested::addAll);
+        }
+        if (work.builtIn.isEmpty()) {
+            sought.removeAll(work.needs.keySet());
+            work.builtIn.addAll(sought);
         }
         work.write(work.index());
     }

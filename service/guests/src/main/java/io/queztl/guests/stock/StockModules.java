@@ -166,6 +166,14 @@ public final class StockModules {
         KernelPackages.index(folder, builtIn);
     }
 
+    /**
+     * Copies and indexes the modules that guests need from a tree such as {@code
+     * /lib/modules/RELEASE}.
+     */
+    public static void copy(Path tree, Path folder) throws IOException {
+        KernelPackages.copy(tree, folder);
+    }
+
     static Properties index(Path folder) throws IOException {
         Properties index = new Properties();
         try (InputStream in = Files.newInputStream(folder.resolve(INDEX))) {

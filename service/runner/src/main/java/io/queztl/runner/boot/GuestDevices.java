@@ -235,6 +235,8 @@ public record GuestDevices(
                 prebooted ? "1" : "",
                 "DHCP",
                 dhcp(),
+                "ADDRESSES",
+                addresses(),
                 "CONSOLE",
                 terminal() ? "hvc0" : "ttyS0",
                 "SHARES",
@@ -303,6 +305,21 @@ public record GuestDevices(
             }
         }
         return String.join(" ", names);
+    }
+
+    /** Returns {@code INTERFACE,ADDRESS/BITS,[GATEWAY]} for each interface with a fixed address. */
+    private String addresses() {
+        List<String> fixed = new ArrayList<>();
+        int number = 0;
+        for (DeviceConfig device : all) {
+            if (device instanceof NetConfig net) {
+                if (net.link() instanceof NetConfig.TapLink tap && tap.address() != null) {
+                    fixed.add("eth" + number + "," + tap.address() + "," + tap.gateway());
+                }
+                number++;
+            }
+        }
+        return String.join(" ", fixed);
     }
 
     /** The lines of the guest's script {@code shares}. */

@@ -54,9 +54,11 @@ public final class TapNetwork implements NetworkBackend {
      * @param bridge the bridge whose port it becomes, null for none
      * @param count of queues, 1–16
      * @param mtu its MTU in bytes, 0 to leave it
+     * @param address its IPv4 address as {@code ADDRESS/BITS}, null to leave it
      * @throws IOException with an error message for the user
      */
-    public static TapNetwork open(String name, @Nullable String bridge, int count, int mtu)
+    public static TapNetwork open(
+            String name, @Nullable String bridge, int count, int mtu, @Nullable String address)
             throws IOException {
         List<Tap> taps = new ArrayList<>();
         try {
@@ -65,6 +67,9 @@ public final class TapNetwork implements NetworkBackend {
                 taps.add(Tap.open(taps.getFirst().name(), true));
             }
             prepare(taps.getFirst().name(), bridge, mtu);
+            if (address != null) {
+                setAddress(taps.getFirst().name(), address);
+            }
             return new TapNetwork(taps);
         } catch (LinuxException e) {
             taps.forEach(Tap::close);
@@ -118,6 +123,18 @@ public final class TapNetwork implements NetworkBackend {
                                 .formatted(name, bridge, why),
                         e);
             }
+        }
+    }
+
+    private static void setAddress(String name, String address) throws IOException {
+        String[] parts = address.split("/", 2);
+        try {
+            new HostInterface(name).address(Subnet.address(parts[0]), Integer.parseInt(parts[1]));
+        } catch (LinuxException e) {
+            throw new IOException(
+                    "cannot set the address of the TAP interface %1$s (%2$s); as root, run 'ip addr add %3$s dev %1$s'"
+                            .formatted(name, e.getMessage(), address),
+                    e);
         }
     }
 

@@ -30,10 +30,17 @@ public final class ImageAccess {
             Map<String, String> environment) {
         if (format == ImageFormat.RBD) {
             allowCeph(rules, RbdName.parse(location), environment);
-        } else if (URI.create(location).getQuery() instanceof String query
-                && query.startsWith("socket=")) {
-            rules.allow(AccessRules.CONNECT, Path.of(query.substring("socket=".length())));
+        } else if (socket(location) instanceof Path socket) {
+            rules.allow(AccessRules.CONNECT, socket);
         }
+    }
+
+    /** Returns the Unix socket in the URI of an NBD export, or null. */
+    public static @Nullable Path socket(String location) {
+        return URI.create(location).getQuery() instanceof String query
+                        && query.startsWith("socket=")
+                ? Path.of(query.substring("socket=".length()))
+                : null;
     }
 
     private static void allowCeph(

@@ -76,7 +76,12 @@ final class NetworkDevices {
             case NetConfig.UserLink user ->
                     board.networks.open(user, board.incoming != null && !slots.isComplete());
             case NetConfig.TapLink tap ->
-                    TapNetwork.open(tap.name(), tap.bridge(), tap.queues(), config.mtu());
+                    TapNetwork.open(
+                            tap.name(),
+                            tap.bridge(),
+                            tap.queues(),
+                            config.mtu(),
+                            tap.hostAddress());
             case NetConfig.PasstLink passt ->
                     new OffloadingNetwork(PasstNetwork.connect(passt.socket()));
             case NetConfig.SwitchLink port -> SwitchNetwork.join(port.folder());

@@ -1,6 +1,7 @@
 package io.queztl.vmm.config;
 
 import io.queztl.devices.net.MacAddress;
+import io.queztl.devices.net.Subnet;
 import io.queztl.devices.net.TapNetwork;
 import io.queztl.devices.net.user.PortForward;
 import io.queztl.devices.net.user.UserNetworkOptions;
@@ -11,6 +12,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -28,7 +30,7 @@ public record NetConfig(Link link, @Nullable MacAddress mac, int mtu, @Nullable 
 
     /** How {@link #parse} is to be called. */
     public static final String KINDS =
-            "user[,OPTIONS]|tap[,name=NAME][,bridge=NAME][,queues=N]|passt,socket=PATH"
+            "user[,OPTIONS]|tap[,name=NAME][,bridge=NAME][,queues=N][,ip=CIDR][,host-ip=CIDR]|passt,socket=PATH"
                     + "|switch[,name=NAME]|none[,mac=MAC][,mtu=BYTES][,pcap=FILE]";
 
     /** The syntax of {@link #KINDS}, extended by that of {@link #named}. */
@@ -67,8 +69,59 @@ public record NetConfig(Link link, @Nullable MacAddress mac, int mtu, @Nullable 
      * @param name empty for one that the kernel chooses
      * @param bridge the bridge whose port it becomes, or null
      * @param queues pairs of queues, 1–{@link TapNetwork#MAX_QUEUES}
+     * @param address the guest's IPv4 address as {@code ADDRESS/BITS}, which Queztl's init sets; or
+     *     null
+     * @param hostAddress likewise for the host's end, which is then the guest's gateway
      */
-    public record TapLink(String name, @Nullable String bridge, int queues) implements Link {}
+    public record TapLink(
+            String name,
+            @Nullable String bridge,
+            int queues,
+            @Nullable String address,
+            @Nullable String hostAddress)
+            implements Link {
+        /** Checks the addresses. */
+        public TapLink {
+            Subnet guest = address == null ? null : subnet(address);
+            Subnet host = hostAddress == null ? null : subnet(hostAddress);
+            if (guest != null
+                    && host != null
+                    && (!guest.equals(host) || Objects.equals(address, hostAddress))) {
+                throw invalid(
+                        "the two ends of a TAP interface need different addresses of one subnet, not %s and %s."
+                                .formatted(address, hostAddress));
+            }
+            if (host != null && bridge != null) {
+                throw invalid(
+                        "a TAP interface in a bridge takes no address of the host; give that to the bridge.");
+            }
+        }
+
+        /** Creates one without addresses. */
+        public TapLink(String name, @Nullable String bridge, int queues) {
+            this(name, bridge, queues, null, null);
+        }
+
+        private static Subnet subnet(String text) {
+            String[] parts = text.split("/", -1);
+            try {
+                if (parts.length == 2 && parts[1].matches("[1-9][0-9]?")) {
+                    int bits = Integer.parseInt(parts[1]);
+                    return new Subnet(Subnet.address(parts[0]) & -1 << Integer.SIZE - bits, bits);
+                }
+            } catch (IllegalArgumentException e) {
+                // Reported below.
+            }
+            throw invalid(
+                    "the address of a TAP interface is like 192.168.7.2/24, not '%s'."
+                            .formatted(text));
+        }
+
+        /** Returns the host's address without its length; empty if there is none. */
+        public String gateway() {
+            return hostAddress == null ? "" : hostAddress.substring(0, hostAddress.indexOf('/'));
+        }
+    }
 
     /**
      * A program that speaks passt's protocol.
@@ -256,7 +309,12 @@ public record NetConfig(Link link, @Nullable MacAddress mac, int mtu, @Nullable 
         String name = values.name("name");
         String bridge = values.name("bridge");
         int queues = values.number("queues", 1, 1, TapNetwork.MAX_QUEUES);
-        return new TapLink(name == null ? "" : name, bridge, queues);
+        return new TapLink(
+                name == null ? "" : name,
+                bridge,
+                queues,
+                values.take("ip"),
+                values.take("host-ip"));
     }
 
     private static String switchName(Values values) {
