@@ -159,6 +159,7 @@ class VmSpecJsonTest {
                 new Limits(150, 1 << 20, 1000, 5 << 20, 512),
                 new VmSpec.Maximum(guest instanceof Guest.Firmware ? 1 : 8, 1L << 33),
                 null,
+                null,
                 null);
     }
 
