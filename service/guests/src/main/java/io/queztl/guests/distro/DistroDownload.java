@@ -33,7 +33,10 @@ final class DistroDownload {
         this.work = work;
         url = distro.url(home);
         Distro.Signing signing = distro.publisher().signing();
-        signatures = signing == null ? null : new SignatureCheck(signing, home, web, work);
+        signatures =
+                signing == null
+                        ? null
+                        : new SignatureCheck(distro.publisher(), signing, home, web, work);
     }
 
     /** Returns the published checksum of the image, as a {@link Digest}. */

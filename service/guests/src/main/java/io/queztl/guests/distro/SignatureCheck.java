@@ -9,6 +9,7 @@ import io.queztl.guests.registry.WebDownload;
 import io.queztl.vmm.config.FileFailure;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -38,7 +39,12 @@ final class SignatureCheck {
      *
      * @param work a folder for temporary files
      */
-    SignatureCheck(Distro.Signing signing, Home home, WebDownload web, Path work)
+    SignatureCheck(
+            Distro.Publisher publisher,
+            Distro.Signing signing,
+            Home home,
+            WebDownload web,
+            Path work)
             throws IOException {
         this.work = work;
         gpgv =
@@ -58,7 +64,7 @@ final class SignatureCheck {
             published =
                     binary(
                             own.isEmpty()
-                                    ? web.document(URI.create(signing.keyUrl()))
+                                    ? key(publisher, signing, home, web)
                                     : Files.readAllBytes(Path.of(own)));
         } catch (IOException e) {
             throw new CommandException(
@@ -68,6 +74,22 @@ final class SignatureCheck {
                     e);
         }
         keys = Files.write(work.resolve("keys.gpg"), published);
+    }
+
+    /**
+     * Only the key's server knows of a revocation, but a host that needs a mirror may not reach it.
+     */
+    private static byte[] key(
+            Distro.Publisher publisher, Distro.Signing signing, Home home, WebDownload web)
+            throws IOException {
+        boolean mirrored =
+                !home.environment().getOrDefault(publisher.mirrorVariable(), "").isEmpty();
+        try (InputStream shipped =
+                SignatureCheck.class.getResourceAsStream(publisher.name() + ".asc")) {
+            return mirrored && shipped != null
+                    ? shipped.readAllBytes()
+                    : web.document(URI.create(signing.keyUrl()));
+        }
     }
 
     /** Removes the ASCII armor, if any, which gpgv does not accept for keys (RFC 9580, 6.2). */

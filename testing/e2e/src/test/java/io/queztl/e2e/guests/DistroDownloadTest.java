@@ -23,6 +23,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Random;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -109,6 +110,30 @@ class DistroDownloadTest extends DistroFixture {
         mirror().replace(name, image(3));
         assertRefused(name, "does not match its published checksum");
         assertCached(name, 1);
+    }
+
+    @Test
+    void ubuntuFromAMirror_needsNoKeyServer() throws Exception {
+        Home home =
+                new Home(
+                        Map.of(
+                                "XDG_CACHE_HOME",
+                                folder + "/cache",
+                                "QUEZTL_UBUNTU_MIRROR",
+                                mirror().url() + "/ubuntu/"));
+        Distro real = Distro.named("ubuntu:24.04");
+        String fingerprint = Objects.requireNonNull(real.publisher().signing()).fingerprint();
+        Distro.Signing signing =
+                new Distro.Signing(
+                        Distro.Signed.CHECKSUMS, ".gpg", fingerprint, mirror().url() + "/missing");
+        Distro.Publisher publisher =
+                new Distro.Publisher("ubuntu", mirror().url(), "sha256", "SHA256SUMS", signing);
+        mirror().publish(real.name(), image(1), STRANGER);
+        DistroImage image =
+                new DistroImage(
+                        new Distro(real.name(), publisher, real.folder(), real.file()), home);
+        assertThatThrownBy(() -> image.obtain(Guest.Pull.MISSING, _ -> {}))
+                .hasMessageContaining("no valid signature by the key " + fingerprint);
     }
 
     @Test
