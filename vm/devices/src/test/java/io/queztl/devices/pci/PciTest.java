@@ -169,6 +169,23 @@ class PciTest {
     }
 
     @Test
+    void barOf256GiB_fitsBesideAnother_onlyWithWideAddresses() {
+        PciDevice gpu =
+                new PciDevice(
+                        new PciConfigSpace(1, 1, 0x030200, 1), mmio, ports, (_, _) -> {}, pin);
+        gpu.addBar(0, BarKind.MEMORY_64, 1L << 30, new Region(0));
+        gpu.addBar(2, BarKind.MEMORY_64, 256L << 30, new Region(0));
+        bridge.add(4, 0, gpu);
+        assertThatThrownBy(() ->
+                        bridge.assignAddresses(
+                                0xc000_0000L, 0xc100_0000L, 2L << 38, 3L << 38, 0xc000, 0xd000))
+                .isInstanceOf(IllegalStateException.class);
+        bridge.assignAddresses(0xc000_0000L, 0xc100_0000L, 2L << 44, 3L << 44, 0xc000, 0xd000);
+        assertThat(gpu.barAddress(2)).isEqualTo(2L << 44);
+        assertThat(mmio.read((2L << 44) + (255L << 30), 8)).isEqualTo(255L << 30);
+    }
+
+    @Test
     void capabilities_areLinked() {
         assertThat(in(3, 6, 2) & 0x10).isEqualTo(0x10);
         int at = (int) in(3, 0x34, 1);
