@@ -47,7 +47,7 @@ public final class Broker {
         try (Arena local = Arena.ofConfined();
                 Memfd code = resource("confine.so", local);
                 Memfd program = resource("broker", local)) {
-            long path = local.allocateFrom(FileCalls.procPath(code.descriptor())).address();
+            long path = local.allocateFrom(path(code)).address();
             library = LibcFunction.ofLong("dlopen").once(path, RTLD_NOW_GLOBAL);
             if (library == 0) {
                 throw new LinuxException("dlopen", ELIBBAD);
@@ -116,8 +116,7 @@ public final class Broker {
         try (Arena local = Arena.ofConfined();
                 Memfd file = Memfd.create("queztl-pages", 0)) {
             try (OutputStream out =
-                    new BufferedOutputStream(
-                            new FileOutputStream(FileCalls.procPath(file.descriptor())), 1 << 16)) {
+                    new BufferedOutputStream(new FileOutputStream(path(file)), 1 << 16)) {
                 pages.writeTo(out);
             }
             function("queztl_translate", true, local).call(file.descriptor());
@@ -134,6 +133,11 @@ public final class Broker {
                         0,
                         LibcFunction.systemCall("landlock_create_ruleset", 444, 444)
                                 .once(0, 0, VERSION));
+    }
+
+    /** {@link FileCalls} would link all its functions for this, at every start. */
+    private static String path(Memfd file) {
+        return "/proc/self/fd/" + file.descriptor();
     }
 
     private static Memfd resource(String name, Arena local) throws IOException {

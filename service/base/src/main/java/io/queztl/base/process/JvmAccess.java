@@ -43,6 +43,7 @@ final class JvmAccess {
 
     private static final String BOOT_PATH = "-Xbootclasspath/a:";
     private static final String AOT_RECORDING = "-XX:AOTConfiguration=";
+    private static final String ERROR_FILE = "-XX:ErrorFile=";
 
     private JvmAccess() {}
 
@@ -57,7 +58,12 @@ final class JvmAccess {
         rules.allow(READ, Path.of("/etc"), "java*", "crypto-policies", "timezone", "machine-id");
         rules.allowDirectly(CHANGE, Path.of("/dev/null"));
         rules.allow(WRITE, Path.of("/proc/self/autogroup"));
-        for (String property : List.of("java.home", "jdk.module.path", "java.class.path")) {
+        for (String property :
+                List.of(
+                        "java.home",
+                        "jdk.module.path",
+                        "java.class.path",
+                        "java.util.logging.config.file")) {
             for (Path path : paths(System.getProperty(property))) {
                 rules.allowDirectly(READ, path).allow(READ, path);
             }
@@ -114,6 +120,11 @@ final class JvmAccess {
                 }
             } else if (option.startsWith(AOT_RECORDING)) {
                 rules.allow(CHANGE, Path.of(option.substring(AOT_RECORDING.length())));
+            } else if (option.startsWith(ERROR_FILE)) {
+                String pid = Long.toString(ProcessHandle.current().pid());
+                rules.allow(
+                        READ | WRITE,
+                        Path.of(option.substring(ERROR_FILE.length()).replace("%p", pid)));
             } else if (option.startsWith("-XX:StartFlightRecording")
                     && option.contains("filename=")) {
                 Path file =
