@@ -22,6 +22,8 @@ module io.queztl.cli {
 
     opens io.queztl.cli to
             info.picocli;
+    opens io.queztl.cli.access to
+            info.picocli;
     opens io.queztl.cli.backup to
             info.picocli;
     opens io.queztl.cli.cluster to

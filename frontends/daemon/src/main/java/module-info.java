@@ -11,6 +11,7 @@ module io.queztl.daemon {
     requires io.queztl.base;
     requires io.queztl.api;
     requires io.queztl.store;
+    requires io.queztl.guests;
     requires io.queztl.node;
     requires io.queztl.docker;
     requires io.queztl.cluster;

@@ -11,6 +11,7 @@ module io.queztl.api {
     requires java.management;
 
     exports io.queztl.api;
+    exports io.queztl.api.access;
     exports io.queztl.api.backup;
     exports io.queztl.api.cluster;
     exports io.queztl.api.control;

@@ -17,6 +17,7 @@ module io.queztl.cluster {
 
     // Services and their records are reached by reflection, so their packages must be exported.
     exports io.queztl.cluster;
+    exports io.queztl.cluster.access;
     exports io.queztl.cluster.backup;
     exports io.queztl.cluster.checkpoint;
     exports io.queztl.cluster.content;

@@ -11,10 +11,12 @@ module io.queztl.node {
     requires io.queztl.api;
     requires io.queztl.store;
     requires io.queztl.guests;
+    requires java.net.http;
 
     exports io.queztl.node;
     exports io.queztl.node.link;
     exports io.queztl.node.migration;
+    exports io.queztl.node.remote;
     exports io.queztl.node.serve;
     exports io.queztl.node.space;
 }

@@ -11,6 +11,7 @@ module io.queztl.store {
     requires io.queztl.api;
     requires aircompressor.v3;
 
+    exports io.queztl.store.access;
     exports io.queztl.store.backup;
     exports io.queztl.store.checkpoint;
     exports io.queztl.store.cluster;

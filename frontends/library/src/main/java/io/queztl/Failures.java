@@ -66,7 +66,7 @@ final class Failures {
             case COMMAND_NOT_FOUND -> Code.COMMAND_NOT_FOUND;
             case COMMAND_NOT_EXECUTABLE -> Code.COMMAND_NOT_EXECUTABLE;
             case INTERNAL -> Code.INTERNAL;
-            case CONFLICT -> Code.CONFLICT;
+            case CONFLICT, DENIED -> Code.CONFLICT;
             case UNAVAILABLE -> Code.UNAVAILABLE;
         };
     }

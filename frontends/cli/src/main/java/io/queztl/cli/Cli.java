@@ -5,6 +5,10 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
+import io.queztl.cli.access.AuditCommand;
+import io.queztl.cli.access.RemoteChoice;
+import io.queztl.cli.access.RemoteCommands;
+import io.queztl.cli.access.TokenCommands;
 import io.queztl.cli.backup.BackupCommands;
 import io.queztl.cli.cluster.ClusterCommands;
 import io.queztl.cli.common.CommandGroup;
@@ -33,7 +37,6 @@ import io.queztl.cli.run.RunHelp;
 import io.queztl.cli.space.DfCommand;
 import io.queztl.cli.space.PruneCommand;
 import io.queztl.cli.vm.VmCommands;
-import io.queztl.node.LocalNode;
 import io.queztl.node.Nodes;
 import io.queztl.runner.AotTraining;
 import io.queztl.runner.ExitStatus;
@@ -63,6 +66,7 @@ import picocli.CommandLine.Command;
             "  queztl run                      a shell on a Linux kernel",
             "  queztl run -it alpine:3.20      an OCI image as a VM",
             "  queztl run debian               a full Debian 12",
+            "  queztl --remote lab ps          the VMs of another host",
         },
         synopsisSubcommandLabel = "COMMAND")
 public final class Cli extends CommandGroup {
@@ -84,11 +88,28 @@ public final class Cli extends CommandGroup {
     }
 
     private static int run(Home home, HostIo io, String... arguments) {
+        if (!RemoteChoice.isPossible(home, arguments)) {
+            return dispatch(home, io, arguments);
+        }
+        RemoteChoice choice = RemoteChoice.of(home, arguments);
+        return Failures.guarded(
+                io,
+                () ->
+                        dispatch(
+                                choice.applyTo(home),
+                                io,
+                                choice.arguments().toArray(String[]::new)));
+    }
+
+    private static int dispatch(Home home, HostIo io, String... arguments) {
         if (arguments.length > 1 && arguments[0].equals(Completer.COMMAND)) {
             return complete(home, io, List.of(arguments).subList(1, arguments.length));
         }
         // The training run of the AOT cache uses picocli, so that the cache has its classes.
-        Callable<Integer> quick = AotTraining.isRecording() ? null : quick(home, io, arguments);
+        Callable<Integer> quick =
+                AotTraining.isRecording() || home.remote() != null
+                        ? null
+                        : quick(home, io, arguments);
         return quick == null ? execute(home, io, arguments) : Failures.guarded(io, quick);
     }
 
@@ -144,13 +165,16 @@ public final class Cli extends CommandGroup {
             }
             case "image" ->
                     ImageStoreCommands.addTo(
-                            new CommandLine(new ImageCommand(home, io)), io, new LocalNode(home));
+                            new CommandLine(new ImageCommand(home, io)), io, Nodes.direct(home));
             case "distro" -> DistroCommands.line(io, home);
             case "offline" -> OfflineCommands.line(io, home);
             case "kernel" -> KernelCommands.line(io, home);
             case "network" -> NetworkCommands.line(io, Nodes.of(home));
             case "volume" -> VolumeCommands.line(io, home);
             case "backup" -> BackupCommands.line(home, io);
+            case "remote" -> RemoteCommands.line(home, io);
+            case "token" -> TokenCommands.line(home, io);
+            case "audit" -> new CommandLine(new AuditCommand(home, io));
             case "pool" -> PoolCommand.line(home, io);
             case "daemon" -> new CommandLine(new DaemonCommand(home, io));
             case "host" -> HostCommands.line(home, io);
@@ -182,6 +206,9 @@ public final class Cli extends CommandGroup {
         line.setOut(new PrintWriter(io.out(), true, StandardCharsets.UTF_8));
         line.setErr(new PrintWriter(io.err(), true));
         line.setCaseInsensitiveEnumValuesAllowed(true);
+        if (home.remote() != null) {
+            line.setExecutionStrategy(RemoteChoice::execute);
+        }
         line.setParameterExceptionHandler((e, args) -> {
             if (e instanceof DockerAliases.Answer) {
                 return io.fail(ErrorCode.INVALID_ARGUMENT, e.getMessage());

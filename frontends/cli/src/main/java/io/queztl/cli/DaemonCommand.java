@@ -3,11 +3,15 @@ package io.queztl.cli;
 import io.queztl.api.DaemonService;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.NameCache;
+import io.queztl.base.tls.PemKeys;
+import io.queztl.base.tls.ServerCertificate;
 import io.queztl.linux.Terminal;
 import io.queztl.runner.ExitStatus;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ServiceLoader;
 import java.util.concurrent.Callable;
@@ -32,8 +36,8 @@ public final class DaemonCommand implements Callable<Integer> {
             names = "--listen",
             paramLabel = "HOST:PORT",
             description =
-                    "also listen on this address, for clients with the token; an address"
-                            + " other than loopback needs --tls-cert")
+                    "also listen on this address, for clients with a token; an address"
+                            + " other than loopback needs --tls or --tls-cert")
     private @Nullable String address;
 
     @Option(
@@ -44,6 +48,17 @@ public final class DaemonCommand implements Callable<Integer> {
 
     @Option(names = "--tls-key", paramLabel = "FILE", description = "its private key, in PEM")
     private @Nullable Path key;
+
+    @Option(
+            names = "--tls",
+            description =
+                    "use the node's self-signed certificate for --listen, unless --tls-cert gives another")
+    private boolean tls;
+
+    @Option(
+            names = "--fingerprint",
+            description = "only print the SHA-256 of that certificate, for 'queztl remote add'")
+    private boolean fingerprint;
 
     @Option(
             names = "--starts",
@@ -89,6 +104,10 @@ public final class DaemonCommand implements Callable<Integer> {
                     ErrorCode.INVALID_ARGUMENT,
                     "--log takes 'text' or 'json', not '%s'.".formatted(log));
         }
+        if (fingerprint) {
+            io.lines().println(ServerCertificate.fingerprint(PemKeys.read(certificate(), key)));
+            return ExitStatus.OK;
+        }
         NameCache.shorten();
         DaemonService daemon =
                 ServiceLoader.load(DaemonService.class)
@@ -104,8 +123,31 @@ public final class DaemonCommand implements Callable<Integer> {
         daemon.run(
                 home,
                 new DaemonService.Options(
-                        address, certificate, key, idle, starts, waiting, log.equals("json")),
+                        address,
+                        tls ? certificate() : certificate,
+                        key,
+                        idle,
+                        starts,
+                        waiting,
+                        log.equals("json")),
                 io.err());
         return ExitStatus.OK;
+    }
+
+    private Path certificate() {
+        if (certificate != null) {
+            return certificate;
+        }
+        if (key != null) {
+            throw CommandException.usage("--tls-key needs --tls-cert.");
+        }
+        Path folder = DataFolder.of(home).resolve("daemon");
+        try {
+            Path file = DataFolder.createPrivate(folder).resolve("tls.pem");
+            ServerCertificate.createIfMissing(file);
+            return file;
+        } catch (IOException e) {
+            throw DataFolder.refused(folder, "cannot store the certificate", e);
+        }
     }
 }

@@ -4,6 +4,7 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.HostSupport;
 import io.queztl.base.process.Privileges;
 import io.queztl.base.process.ProcessText;
+import io.queztl.cli.access.RemoteChoice;
 import io.queztl.images.disk.Images;
 import io.queztl.runner.CrashHandler;
 import io.queztl.runner.ExitStatus;
@@ -24,13 +25,16 @@ public final class Main {
         CrashHandler.install();
         Home home = new Home(System.getenv());
         String problem = HostSupport.problem();
-        if (problem != null && startsVms(arguments)) {
+        boolean here =
+                !RemoteChoice.isPossible(home, arguments)
+                        || RemoteChoice.of(home, arguments).remote() == null;
+        if (here && problem != null && startsVms(arguments)) {
             System.err.println("queztl: " + problem + ".");
             System.exit(ExitStatus.HOST);
         }
         Privileges.ofCommand(home);
         Images.setEnvironment(home.environment());
-        if (problem == null && probablyRunsVm(home, arguments)) {
+        if (here && problem == null && probablyRunsVm(home, arguments)) {
             VmRunner.prepare();
         }
         System.exit(Cli.run(home, ProcessText.arguments(arguments)));

@@ -1,58 +1,68 @@
 package io.queztl.daemon;
 
+import io.queztl.api.access.TokenInfo;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.Home;
+import io.queztl.cluster.access.AccessStore;
 import io.queztl.linux.DurableFiles;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.MessageDigest;
-import java.security.SecureRandom;
-import java.util.HexFormat;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
+import java.util.Objects;
 import org.eclipse.jetty.http.HttpHeader;
+import org.eclipse.jetty.io.EndPoint;
 import org.eclipse.jetty.server.Request;
 import org.eclipse.jetty.unixdomain.server.UnixDomainServerConnector;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Authorizes requests: those on the private socket, which only this user can open, and those with
- * the token. A web page of another origin has neither, since a browser never adds the token by
- * itself.
+ * Identifies callers. The owner comes by the private socket, which only this user can open, or with
+ * the node's own token; others have named tokens. A web page of another origin has none, since a
+ * browser never adds a token by itself.
  */
 final class Access {
-    private static final int TOKEN_BYTES = 32;
+    private static final Duration RECHECK = Duration.ofSeconds(1);
     private static final String BEARER = "Bearer ";
 
     /** Browsers cannot set the headers of a WebSocket, so they send the token as a subprotocol. */
     private static final String PROTOCOL = "token.";
 
     private final String token;
+    private final AccessStore store;
+    private final Auditor auditor;
 
-    private Access(String token) {
+    private Access(String token, AccessStore store) {
+        this.store = store;
+        auditor = new Auditor(store.log());
         this.token = token;
     }
 
-    /** Reads the token from a file, which is created if it is missing. */
-    static Access of(Path file) {
+    /** Reads a node's tokens. Its own is created if it is missing. */
+    static Access of(Home home) {
+        Path file = DataFolder.of(home).resolve("daemon/token");
         try {
             // An empty token would admit every client, so a damaged file is replaced.
             if (!Files.isRegularFile(file)
                     || !Files.readString(file, StandardCharsets.ISO_8859_1)
                             .strip()
                             .matches("\\p{Graph}+")) {
-                byte[] bytes = new byte[TOKEN_BYTES];
-                new SecureRandom().nextBytes(bytes);
+
                 DurableFiles.createFolders(file.resolveSibling(".").normalize());
                 if (Files.isDirectory(file)) {
                     CacheFolder.delete(file);
                 }
-                DurableFiles.write(file, HexFormat.of().formatHex(bytes) + "\n");
+                DurableFiles.write(file, AccessStore.newSecret() + "\n");
             }
 
-            return new Access(Files.readString(file).strip());
+            return new Access(Files.readString(file).strip(), new AccessStore(home));
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
@@ -66,10 +76,69 @@ final class Access {
         return token;
     }
 
-    /** Whether a request came by the private socket, or has the token. */
-    boolean authorizes(Request request) {
-        return request.getConnectionMetaData().getConnector() instanceof UnixDomainServerConnector
-                || isToken(given(request));
+    /** A caller with a named token must not get the node's own, which cannot be revoked. */
+    String secretOf(Exchange exchange) {
+        return exchange.caller().token() == null
+                ? token
+                : Objects.requireNonNull(given(exchange.request()));
+    }
+
+    AccessStore store() {
+        return store;
+    }
+
+    Auditor auditor() {
+        return auditor;
+    }
+
+    Caller identify(Request request) {
+        if (request.getConnectionMetaData().getConnector() instanceof UnixDomainServerConnector) {
+            return Caller.LOCAL;
+        }
+        String from = String.valueOf(Request.getRemoteAddr(request));
+        String secret = given(request);
+        if (isToken(secret)) {
+            return Caller.owner(from);
+        }
+        return secret != null && store.find(secret) instanceof TokenInfo named
+                ? new Caller(
+                        named.name(),
+                        named.isValid(Instant.now()) ? named.role() : null,
+                        from,
+                        named)
+                : new Caller("(unknown)", null, from, null);
+    }
+
+    /** Closes the connection of a request or a WebSocket that outlasts its named token. */
+    void watch(Exchange exchange) {
+        String secret = given(exchange.request());
+        if (secret == null || exchange.caller().token() == null) {
+            return;
+        }
+        EndPoint socket =
+                ConnectionGate.socket(exchange.request().getConnectionMetaData().getConnection());
+        Thread watcher =
+                Thread.ofVirtual().name("queztl-token").start(() -> closeWithToken(socket, secret));
+        Request.addCompletionListener(
+                exchange.request(),
+                _ -> {
+                    if (!exchange.upgraded()) {
+                        watcher.interrupt();
+                    }
+                });
+    }
+
+    private void closeWithToken(EndPoint socket, String secret) {
+        try {
+            do {
+                Thread.sleep(RECHECK);
+            } while (socket.isOpen()
+                    && store.find(secret) instanceof TokenInfo named
+                    && named.isValid(Instant.now()));
+            socket.close();
+        } catch (InterruptedException e) {
+            // The request is complete.
+        }
     }
 
     private static @Nullable String given(Request request) {

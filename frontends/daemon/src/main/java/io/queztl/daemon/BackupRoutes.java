@@ -1,6 +1,6 @@
 package io.queztl.daemon;
 
-import io.queztl.api.Node;
+import io.queztl.api.access.Role;
 import io.queztl.api.backup.BackupPlace;
 import io.queztl.api.backup.BackupSchedule;
 import io.queztl.api.backup.Retention;
@@ -17,28 +17,26 @@ import org.jspecify.annotations.Nullable;
 
 /** {@code /v1/backups}, and the routes that back a VM or the cluster up. */
 final class BackupRoutes {
-    private final Node node;
     private final RecordJson json;
     private final Tasks tasks;
 
-    private BackupRoutes(Node node, Home home, Tasks tasks) {
-        this.node = node;
+    private BackupRoutes(Home home, Tasks tasks) {
         this.tasks = tasks;
         json = RpcJson.of(home);
     }
 
-    static void addTo(Router router, Node node, Home home, Tasks tasks) {
-        BackupRoutes all = new BackupRoutes(node, home, tasks);
-        router.add("POST", "/v1/vms/{vm}/backup", all::create);
-        router.add("POST", "/v1/cluster/backup", all::createOfCluster);
-        router.add("GET", "/v1/backups", all::list);
-        router.add("POST", "/v1/backups/verify", all::verify);
-        router.add("POST", "/v1/backups/prune", all::prune);
-        router.add("DELETE", "/v1/backups/{backup}", all::remove);
-        router.add("POST", "/v1/backups/{backup}/restore", all::restore);
-        router.add("GET", "/v1/backup-schedules", all::schedules);
-        router.add("PUT", "/v1/vms/{vm}/backup-schedule", all::schedule);
-        router.add("DELETE", "/v1/vms/{vm}/backup-schedule", all::unschedule);
+    static void addTo(Router router, Home home, Tasks tasks) {
+        BackupRoutes all = new BackupRoutes(home, tasks);
+        router.add(Role.ADMIN, "POST", "/v1/vms/{vm}/backup", all::create);
+        router.add(Role.ADMIN, "POST", "/v1/cluster/backup", all::createOfCluster);
+        router.add(Role.ADMIN, "GET", "/v1/backups", all::list);
+        router.add(Role.ADMIN, "POST", "/v1/backups/verify", all::verify);
+        router.add(Role.ADMIN, "POST", "/v1/backups/prune", all::prune);
+        router.add(Role.ADMIN, "DELETE", "/v1/backups/{backup}", all::remove);
+        router.add(Role.ADMIN, "POST", "/v1/backups/{backup}/restore", all::restore);
+        router.add(Role.VIEWER, "GET", "/v1/backup-schedules", all::schedules);
+        router.add(Role.ADMIN, "PUT", "/v1/vms/{vm}/backup-schedule", all::schedule);
+        router.add(Role.ADMIN, "DELETE", "/v1/vms/{vm}/backup-schedule", all::unschedule);
     }
 
     /** restic gets its password from the daemon's environment. */
@@ -64,7 +62,7 @@ final class BackupRoutes {
     }
 
     private void create(Exchange exchange) throws Problem, IOException, InterruptedException {
-        String vm = node.resolve(exchange.path("vm")).key();
+        String vm = exchange.node().resolve(exchange.path("vm")).key();
         JsonObject body = exchange.requiredBody();
         BackupPlace place = place(body.requiredText("place"));
         boolean full = body.flag("full");
@@ -73,7 +71,8 @@ final class BackupRoutes {
                 exchange,
                 "backup",
                 vm,
-                progress -> json.write(node.backups().create(vm, place, full, progress)));
+                progress ->
+                        json.write(exchange.node().backups().create(vm, place, full, progress)));
     }
 
     private void createOfCluster(Exchange exchange)
@@ -82,11 +81,14 @@ final class BackupRoutes {
         BackupPlace place = place(body.requiredText("place"));
         body.finish();
         tasks.start(
-                exchange, "backup", null, _ -> json.write(node.backups().createOfCluster(place)));
+                exchange,
+                "backup",
+                null,
+                _ -> json.write(exchange.node().backups().createOfCluster(place)));
     }
 
     private void list(Exchange exchange) throws IOException, InterruptedException {
-        exchange.json(200, array(node.backups().list(place(exchange.query("place")))));
+        exchange.json(200, array(exchange.node().backups().list(place(exchange.query("place")))));
     }
 
     private void verify(Exchange exchange) throws Problem, IOException, InterruptedException {
@@ -98,7 +100,7 @@ final class BackupRoutes {
                 exchange,
                 "verify backups",
                 null,
-                _ -> Map.of("backups", array(node.backups().verify(names, place))));
+                _ -> Map.of("backups", array(exchange.node().backups().verify(names, place))));
     }
 
     private void prune(Exchange exchange) throws Problem, IOException, InterruptedException {
@@ -113,7 +115,11 @@ final class BackupRoutes {
                 "prune backups",
                 null,
                 progress ->
-                        Map.of("deleted", node.backups().prune(vm, place, keep, dryRun, progress)));
+                        Map.of(
+                                "deleted",
+                                exchange.node()
+                                        .backups()
+                                        .prune(vm, place, keep, dryRun, progress)));
     }
 
     private void remove(Exchange exchange) throws Problem, IOException, InterruptedException {
@@ -124,7 +130,7 @@ final class BackupRoutes {
                 "delete backup",
                 null,
                 progress -> {
-                    node.backups().remove(names, place, progress);
+                    exchange.node().backups().remove(names, place, progress);
                     return Map.of("deleted", names);
                 });
     }
@@ -140,13 +146,14 @@ final class BackupRoutes {
                 "restore backup",
                 null,
                 progress ->
-                        node.backups().restore(backup, place, name, progress) instanceof String vm
+                        exchange.node().backups().restore(backup, place, name, progress)
+                                        instanceof String vm
                                 ? Map.of("vm", vm)
                                 : null);
     }
 
     private void schedules(Exchange exchange) throws IOException, InterruptedException {
-        exchange.json(200, array(node.backups().schedules(true)));
+        exchange.json(200, array(exchange.node().backups().schedules(true)));
     }
 
     private void schedule(Exchange exchange) throws Problem, IOException, InterruptedException {
@@ -155,12 +162,12 @@ final class BackupRoutes {
         Retention keep = body.get("keep") == null ? null : retention(body.get("keep"));
         BackupSchedule schedule = new BackupSchedule(place, body.number("everySeconds"), keep);
         body.finish();
-        node.backups().schedule(exchange.path("vm"), schedule);
+        exchange.node().backups().schedule(exchange.path("vm"), schedule);
         exchange.noContent();
     }
 
     private void unschedule(Exchange exchange) throws IOException, InterruptedException {
-        node.backups().schedule(exchange.path("vm"), null);
+        exchange.node().backups().schedule(exchange.path("vm"), null);
         exchange.noContent();
     }
 }

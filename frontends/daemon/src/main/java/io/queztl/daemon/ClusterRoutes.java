@@ -1,8 +1,8 @@
 package io.queztl.daemon;
 
-import io.queztl.api.Node;
 import io.queztl.api.VmDefinitionJson;
 import io.queztl.api.VmRef;
+import io.queztl.api.access.Role;
 import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.cluster.NodeInfo;
@@ -22,31 +22,33 @@ import org.jspecify.annotations.Nullable;
 final class ClusterRoutes {
     private static final Duration TOKEN_VALIDITY = Duration.ofHours(1);
 
-    private final Node node;
     private final DaemonPart part;
     private final Tasks tasks;
 
-    private ClusterRoutes(Node node, DaemonPart part, Tasks tasks) {
-        this.node = node;
+    private ClusterRoutes(DaemonPart part, Tasks tasks) {
         this.part = part;
         this.tasks = tasks;
     }
 
-    static void addTo(Router router, Node node, DaemonPart part, Tasks tasks) {
-        ClusterRoutes all = new ClusterRoutes(node, part, tasks);
-        router.add("GET", "/v1/cluster", all::status);
-        router.add("POST", "/v1/cluster/tokens", all::token);
-        router.add("GET", "/v1/cluster/settings", all::settings);
-        router.add("GET", "/v1/cluster/settings/{key}", all::setting);
-        router.add("PUT", "/v1/cluster/settings/{key}", all::configure);
-        router.add("DELETE", "/v1/cluster/settings/{key}", all::unset);
-        router.add("GET", "/v1/nodes", exchange -> exchange.json(200, json(all.nodes())));
-        router.add("GET", "/v1/nodes/{node}", all::inspect);
-        router.add("PATCH", "/v1/nodes/{node}", all::label);
-        router.add("POST", "/v1/nodes/{node}/drain", all::drain);
-        router.add("POST", "/v1/nodes/{node}/undrain", all::undrain);
-        router.add("POST", "/v1/vms/{vm}/migrate", all::migrate);
-        router.add("POST", "/v1/vms/{vm}/cancel-migration", all::cancel);
+    static void addTo(Router router, DaemonPart part, Tasks tasks) {
+        ClusterRoutes all = new ClusterRoutes(part, tasks);
+        router.add(Role.VIEWER, "GET", "/v1/cluster", all::status);
+        router.add(Role.ADMIN, "POST", "/v1/cluster/tokens", all::token);
+        router.add(Role.VIEWER, "GET", "/v1/cluster/settings", all::settings);
+        router.add(Role.VIEWER, "GET", "/v1/cluster/settings/{key}", all::setting);
+        router.add(Role.ADMIN, "PUT", "/v1/cluster/settings/{key}", all::configure);
+        router.add(Role.ADMIN, "DELETE", "/v1/cluster/settings/{key}", all::unset);
+        router.add(
+                Role.VIEWER,
+                "GET",
+                "/v1/nodes",
+                exchange -> exchange.json(200, json(all.nodes(exchange))));
+        router.add(Role.VIEWER, "GET", "/v1/nodes/{node}", all::inspect);
+        router.add(Role.ADMIN, "PATCH", "/v1/nodes/{node}", all::label);
+        router.add(Role.ADMIN, "POST", "/v1/nodes/{node}/drain", all::drain);
+        router.add(Role.ADMIN, "POST", "/v1/nodes/{node}/undrain", all::undrain);
+        router.add(Role.OPERATOR, "POST", "/v1/vms/{vm}/migrate", all::migrate);
+        router.add(Role.OPERATOR, "POST", "/v1/vms/{vm}/cancel-migration", all::cancel);
     }
 
     private static List<Map<String, @Nullable Object>> json(List<? extends Record> records) {
@@ -56,7 +58,7 @@ final class ClusterRoutes {
     // ---- members
 
     private void status(Exchange exchange) throws IOException {
-        ClusterStatus status = node.cluster().status();
+        ClusterStatus status = exchange.node().cluster().status();
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
         members.put("member", status != null);
         members.putAll(
@@ -65,13 +67,13 @@ final class ClusterRoutes {
         exchange.json(200, members);
     }
 
-    private List<NodeInfo> nodes() {
-        ClusterStatus status = node.cluster().status();
+    private List<NodeInfo> nodes(Exchange exchange) {
+        ClusterStatus status = exchange.node().cluster().status();
         return status == null ? List.of() : status.nodes();
     }
 
-    private NodeInfo member(String name) throws Problem {
-        for (NodeInfo each : nodes()) {
+    private NodeInfo member(Exchange exchange, String name) throws Problem {
+        for (NodeInfo each : nodes(exchange)) {
             if (each.name().equals(name)) {
                 return each;
             }
@@ -81,7 +83,7 @@ final class ClusterRoutes {
     }
 
     private void inspect(Exchange exchange) throws Problem, IOException {
-        exchange.json(200, RecordJson.PLAIN.write(member(exchange.path("node"))));
+        exchange.json(200, RecordJson.PLAIN.write(member(exchange, exchange.path("node"))));
     }
 
     private void token(Exchange exchange) throws Problem, IOException, InterruptedException {
@@ -92,7 +94,7 @@ final class ClusterRoutes {
                                 "validSeconds", 1, Integer.MAX_VALUE, TOKEN_VALIDITY.toSeconds()));
         body.finish();
         Instant expires = Instant.now().plus(validity).truncatedTo(ChronoUnit.SECONDS);
-        String token = node.cluster().token(validity);
+        String token = exchange.node().cluster().token(validity);
         exchange.header("Cache-Control", "no-store");
         exchange.json(201, Map.of("token", token, "expires", expires.toString()));
     }
@@ -102,18 +104,22 @@ final class ClusterRoutes {
         Map<String, String> set = VmDefinitionJson.readLabels(body.get("labels"));
         List<String> remove = body.texts("removeLabels");
         body.finish();
-        node.cluster().label(member(exchange.path("node")).name(), set, remove);
+        exchange.node()
+                .cluster()
+                .label(member(exchange, exchange.path("node")).name(), set, remove);
         inspect(exchange);
     }
 
     // ---- settings
 
     private void settings(Exchange exchange) throws IOException, InterruptedException {
-        exchange.json(200, json(node.cluster().settings()));
+        exchange.json(200, json(exchange.node().cluster().settings()));
     }
 
     private void setting(Exchange exchange) throws IOException, InterruptedException {
-        exchange.json(200, RecordJson.PLAIN.write(node.cluster().setting(exchange.path("key"))));
+        exchange.json(
+                200,
+                RecordJson.PLAIN.write(exchange.node().cluster().setting(exchange.path("key"))));
     }
 
     private void configure(Exchange exchange) throws Problem, IOException, InterruptedException {
@@ -121,11 +127,13 @@ final class ClusterRoutes {
         String value = body.requiredText("value");
         body.finish();
         exchange.json(
-                200, RecordJson.PLAIN.write(node.cluster().configure(exchange.path("key"), value)));
+                200,
+                RecordJson.PLAIN.write(
+                        exchange.node().cluster().configure(exchange.path("key"), value)));
     }
 
     private void unset(Exchange exchange) throws IOException, InterruptedException {
-        node.cluster().configure(exchange.path("key"), null);
+        exchange.node().cluster().configure(exchange.path("key"), null);
         exchange.noContent();
     }
 
@@ -160,9 +168,9 @@ final class ClusterRoutes {
         JsonObject body = exchange.body();
         String target = body.textOrNull("node");
         MigrationOptions options = options(body, body.flag("check"));
-        VmRef vm = node.resolve(exchange.path("vm"));
+        VmRef vm = exchange.node().resolve(exchange.path("vm"));
         if (target != null) {
-            member(target); // so that a wrong name fails the request itself
+            member(exchange, target); // so that a wrong name fails the request itself
         }
         tasks.start(
                 exchange,
@@ -170,33 +178,36 @@ final class ClusterRoutes {
                 vm.key(),
                 progress ->
                         RecordJson.PLAIN.write(
-                                node.migrations()
+                                exchange.node()
+                                        .migrations()
                                         .migrate(vm.key(), target, options, progress::migration)));
     }
 
     private void cancel(Exchange exchange) throws Problem, IOException, InterruptedException {
         if (exchange.flag("force")) {
-            node.migrations().forceCancel(exchange.path("vm"));
+            exchange.node().migrations().forceCancel(exchange.path("vm"));
         } else {
-            node.migrations().cancel(exchange.path("vm"));
+            exchange.node().migrations().cancel(exchange.path("vm"));
         }
         exchange.noContent();
     }
 
     private void drain(Exchange exchange) throws Problem, IOException, InterruptedException {
         MigrationOptions options = options(exchange.body(), false);
-        String name = member(exchange.path("node")).name();
+        String name = member(exchange, exchange.path("node")).name();
         tasks.start(
                 exchange,
                 "drain",
                 null,
                 progress ->
                         RecordJson.PLAIN.write(
-                                node.migrations().drain(name, options, progress::migration)));
+                                exchange.node()
+                                        .migrations()
+                                        .drain(name, options, progress::migration)));
     }
 
     private void undrain(Exchange exchange) throws Problem, IOException, InterruptedException {
-        node.migrations().undrain(member(exchange.path("node")).name());
+        exchange.node().migrations().undrain(member(exchange, exchange.path("node")).name());
         exchange.noContent();
     }
 }

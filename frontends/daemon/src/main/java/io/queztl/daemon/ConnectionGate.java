@@ -53,7 +53,8 @@ final class ConnectionGate implements Connection.Listener {
                 });
     }
 
-    private static EndPoint socket(Connection connection) {
+    /** Returns the socket below TLS. */
+    static EndPoint socket(Connection connection) {
         EndPoint endPoint = connection.getEndPoint();
         while (endPoint instanceof EndPoint.Wrapper wrapper) {
             endPoint = wrapper.unwrap();

@@ -2,11 +2,12 @@ package io.queztl.daemon;
 
 import io.queztl.api.DaemonService;
 import io.queztl.api.Node;
+import io.queztl.api.access.AccessService;
+import io.queztl.api.access.Role;
 import io.queztl.api.request.Limit;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.QueztlVersion;
-import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.AotCache;
@@ -118,7 +119,7 @@ public final class Daemon implements DaemonService {
             ServiceLog log,
             @Nullable DaemonTraining training)
             throws IOException, InterruptedException {
-        Access access = Access.of(DataFolder.of(home).resolve("daemon/token"));
+        Access access = Access.of(home);
         // No bound: handlers block, and the task that would wake one must not queue behind them.
         // ConnectionGate bounds the work.
         VirtualThreadPool threads = new VirtualThreadPool(0);
@@ -146,19 +147,24 @@ public final class Daemon implements DaemonService {
                         node,
                         joined -> {
                             AotCache.makeForMember(home);
-                            return List.of(part.join(joined));
+                            return List.of(part.join(joined), access.store().join(joined));
                         },
                         log::write);
         Router router = router(access, cluster.node(), node, part, tasks, server);
+        RpcSocket.addTo(router, server, home, access.store(), cluster.failovers());
         router.add(
+                Role.ADMIN,
                 "POST",
                 "/v1/web",
                 exchange ->
-                        exchange.json(200, Map.of("url", listeners.url() + "#" + access.token())));
+                        exchange.json(
+                                200,
+                                Map.of("url", listeners.url() + "#" + access.secretOf(exchange))));
         DockerService docker =
                 DockerService.open(node, new PeerEngines(part, cluster.node()), folder(socket));
         part.offer(docker.engine());
         router.add(
+                Role.ADMIN,
                 "POST",
                 "/v1/docker",
                 exchange -> exchange.json(200, Map.of("host", docker.address())));
@@ -180,7 +186,7 @@ public final class Daemon implements DaemonService {
                 ShutdownHook _ = ShutdownHook.add("queztl-daemon", () -> endInOrder(end, closed));
                 Closeable _ = closed::countDown;
                 cluster) {
-            cluster.start();
+            cluster.start(router.guard().view(Caller.LOCAL, AccessService.class, access.store()));
             start(server);
 
             Files.setPosixFilePermissions(socket, PosixFilePermissions.fromString("rw-------"));
@@ -249,28 +255,37 @@ public final class Daemon implements DaemonService {
             DaemonPart part,
             Tasks tasks,
             Server server) {
-        Router router = new Router(access);
+        Router router = new Router(access, new Guard(node, local, part, access.auditor()));
         router.addOpen(
                 "/openapi.json",
-                exchange ->
-                        exchange.respond(
-                                200, "application/json", WebFiles.resource("openapi.json")));
+                exchange -> exchange.respond(200, "application/json", OpenApi.document()));
         router.addOpen("/health", exchange -> exchange.json(200, Map.of("status", "ok")));
         router.add(
+                Role.VIEWER,
                 "GET",
                 "/v1/version",
                 exchange -> exchange.json(200, Map.of("version", QueztlVersion.TEXT, "api", 1)));
-        router.add("GET", "/v1/tasks", exchange -> exchange.json(200, tasks.list()));
         router.add(
-                "GET", "/v1/tasks/{task}", exchange -> tasks.show(exchange, exchange.path("task")));
-        VmRoutes.addTo(router, node, local.home(), new VmCreator(node, local, part), tasks);
-        ClusterRoutes.addTo(router, node, part, tasks);
-        GroupRoutes.addTo(router, node, local.home(), tasks);
-        StoreRoutes.addTo(router, node, tasks);
-        SnapshotRoutes.addTo(router, node, tasks);
-        BackupRoutes.addTo(router, node, local.home(), tasks);
+                Role.VIEWER,
+                "GET",
+                "/v1/tasks",
+                exchange -> exchange.json(200, tasks.list(exchange.caller())));
+        router.add(
+                Role.VIEWER,
+                "GET",
+                "/v1/tasks/{task}",
+                exchange -> tasks.show(exchange, exchange.path("task")));
+        VmRoutes.addTo(router, local.home(), new VmCreator(local, part), tasks);
+        ClusterRoutes.addTo(router, part, tasks);
+        GroupRoutes.addTo(router, local.home(), tasks);
+        StoreRoutes.addTo(router, tasks);
+        SnapshotRoutes.addTo(router, tasks);
+        BackupRoutes.addTo(router, local.home(), tasks);
+        AccessRoutes.addTo(router, access.store(), local.home());
+        FileRoutes.addTo(router);
+        SnapshotFileRoutes.addTo(router, local.home(), access.auditor());
         EventStream.addTo(router, node);
-        SocketRoutes.addTo(router, node, server);
+        SocketRoutes.addTo(router, server);
         HostRoutes.addTo(router, node, local.home());
         Metrics.addTo(router, node, local.home(), part);
         return router;

@@ -7,6 +7,7 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.AotCache;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.cluster.ClusterHost;
+import io.queztl.cluster.access.AccessStore;
 import io.queztl.node.DaemonClient;
 import io.queztl.node.LocalNode;
 import java.io.IOException;
@@ -75,7 +76,7 @@ final class DaemonTraining {
                         new ClusterHost(new LocalNode(home(3)), _ -> List.of(), _ -> {})) {
             int number = 2;
             for (ClusterHost host : List.of(second, third)) {
-                host.start();
+                host.start(new AccessStore(home(number)));
                 host.node()
                         .cluster()
                         .join(

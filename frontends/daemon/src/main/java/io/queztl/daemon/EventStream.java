@@ -2,6 +2,7 @@ package io.queztl.daemon;
 
 import io.queztl.api.Node;
 import io.queztl.api.VmEvent;
+import io.queztl.api.access.Role;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.RecordJson;
 import java.io.EOFException;
@@ -27,7 +28,7 @@ final class EventStream {
     }
 
     static void addTo(Router router, Node node) {
-        router.add("GET", "/v1/events", exchange -> serve(exchange, node));
+        router.add(Role.VIEWER, "GET", "/v1/events", exchange -> serve(exchange, node));
     }
 
     private static void serve(Exchange exchange, Node node)

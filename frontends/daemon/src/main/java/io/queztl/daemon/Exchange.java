@@ -1,5 +1,6 @@
 package io.queztl.daemon;
 
+import io.queztl.api.Node;
 import io.queztl.api.request.JsonBody;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.JsonObject;
@@ -10,6 +11,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Consumer;
 import org.eclipse.jetty.http.HttpHeader;
 import org.eclipse.jetty.io.Content;
 import org.eclipse.jetty.io.EndPoint;
@@ -24,13 +26,36 @@ final class Exchange {
     private final Request request;
     private final Response response;
     private final Callback callback;
+    private final Caller caller;
+    private final Guard guard;
     private volatile boolean upgraded;
     private Map<String, String> pathParameters = Map.of();
 
-    Exchange(Request request, Response response, Callback callback) {
+    Exchange(Request request, Response response, Callback callback, Caller caller, Guard guard) {
+        this.caller = caller;
+        this.guard = guard;
         this.request = request;
         this.response = response;
         this.callback = callback;
+    }
+
+    Caller caller() {
+        return caller;
+    }
+
+    /** The node with the caller's permissions. A route changes nothing by any other. */
+    Node node() {
+        return guard.node(caller);
+    }
+
+    /** Another service with the caller's permissions. */
+    <T> T guarded(Class<T> type, T service) {
+        return guard.view(caller, type, service);
+    }
+
+    /** See {@link Guard#check}. */
+    void unlessAdmin(String action, String subject, Consumer<HostRule> check) {
+        guard.check(caller, action, subject, check);
     }
 
     /** Jetty's request, for headers and protocol upgrades. */

@@ -1,7 +1,7 @@
 package io.queztl.daemon;
 
-import io.queztl.api.Node;
 import io.queztl.api.VmDefinition;
+import io.queztl.api.access.Role;
 import io.queztl.api.cluster.GroupPolicy;
 import io.queztl.api.spec.Guest;
 import io.queztl.base.files.Home;
@@ -14,32 +14,33 @@ import org.jspecify.annotations.Nullable;
  * {@code /v1/groups}. A change is answered once it is committed; the group's state shows the rest.
  */
 final class GroupRoutes {
-    private final Node node;
     private final Home home;
     private final Tasks tasks;
 
-    private GroupRoutes(Node node, Home home, Tasks tasks) {
-        this.node = node;
+    private GroupRoutes(Home home, Tasks tasks) {
         this.home = home;
         this.tasks = tasks;
     }
 
-    static void addTo(Router router, Node node, Home home, Tasks tasks) {
-        GroupRoutes all = new GroupRoutes(node, home, tasks);
-        router.add("GET", "/v1/groups", all::list);
-        router.add("POST", "/v1/groups", all::create);
-        router.add("GET", "/v1/groups/{group}", all::inspect);
-        router.add("PATCH", "/v1/groups/{group}", all::scale);
-        router.add("DELETE", "/v1/groups/{group}", all::remove);
-        router.add("POST", "/v1/groups/{group}/update", all::update);
+    static void addTo(Router router, Home home, Tasks tasks) {
+        GroupRoutes all = new GroupRoutes(home, tasks);
+        router.add(Role.VIEWER, "GET", "/v1/groups", all::list);
+        router.add(Role.OPERATOR, "POST", "/v1/groups", all::create);
+        router.add(Role.VIEWER, "GET", "/v1/groups/{group}", all::inspect);
+        router.add(Role.OPERATOR, "PATCH", "/v1/groups/{group}", all::scale);
+        router.add(Role.OPERATOR, "DELETE", "/v1/groups/{group}", all::remove);
+        router.add(Role.OPERATOR, "POST", "/v1/groups/{group}/update", all::update);
     }
 
     private void list(Exchange exchange) throws IOException, InterruptedException {
-        exchange.json(200, node.groups().list().stream().map(RecordJson.PLAIN::write).toList());
+        exchange.json(
+                200,
+                exchange.node().groups().list().stream().map(RecordJson.PLAIN::write).toList());
     }
 
     private void inspect(Exchange exchange) throws IOException, InterruptedException {
-        exchange.json(200, RecordJson.PLAIN.write(node.groups().get(exchange.path("group"))));
+        exchange.json(
+                200, RecordJson.PLAIN.write(exchange.node().groups().get(exchange.path("group"))));
     }
 
     private void create(Exchange exchange) throws Problem, IOException, InterruptedException {
@@ -52,20 +53,22 @@ final class GroupRoutes {
             throw new Problem(400, "'vm' is missing; add it as an object with an 'image'.");
         }
         GroupPolicy policy = (limits == null ? GroupPolicy.Patch.NONE : patch(limits)).initial();
-        VmDefinition members = VmJson.definition(vm, home);
+        VmDefinition members = VmJson.definition(exchange, vm, home);
         tasks.start(
                 exchange,
                 "create-group",
                 null,
                 progress ->
                         RecordJson.PLAIN.write(
-                                node.groups().create(name, policy, members, progress)));
+                                exchange.node().groups().create(name, policy, members, progress)));
     }
 
     private void scale(Exchange exchange) throws Problem, IOException, InterruptedException {
         GroupPolicy.Patch patch = patch(exchange.requiredBody());
         exchange.json(
-                200, RecordJson.PLAIN.write(node.groups().scale(exchange.path("group"), patch)));
+                200,
+                RecordJson.PLAIN.write(
+                        exchange.node().groups().scale(exchange.path("group"), patch)));
     }
 
     private static GroupPolicy.Patch patch(JsonObject body) {
@@ -97,16 +100,18 @@ final class GroupRoutes {
         }
         String name = exchange.path("group");
         // Read in any case, so that a wrong name fails the request itself.
-        VmDefinition present = node.groups().definition(name);
+        VmDefinition present = exchange.node().groups().definition(name);
         VmDefinition members =
                 vm != null
-                        ? VmJson.definition(vm, home)
+                        ? VmJson.definition(exchange, vm, home)
                         : image == null ? present : withImage(present, image);
         tasks.start(
                 exchange,
                 "update-group",
                 null,
-                progress -> RecordJson.PLAIN.write(node.groups().update(name, members, progress)));
+                progress ->
+                        RecordJson.PLAIN.write(
+                                exchange.node().groups().update(name, members, progress)));
     }
 
     private static VmDefinition withImage(VmDefinition vm, String image) {
@@ -117,7 +122,7 @@ final class GroupRoutes {
     }
 
     private void remove(Exchange exchange) throws IOException, InterruptedException {
-        node.groups().remove(exchange.path("group"));
+        exchange.node().groups().remove(exchange.path("group"));
         exchange.noContent();
     }
 }

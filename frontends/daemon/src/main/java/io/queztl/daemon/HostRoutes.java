@@ -1,6 +1,7 @@
 package io.queztl.daemon;
 
 import io.queztl.api.Node;
+import io.queztl.api.access.Role;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.RecordJson;
@@ -30,11 +31,16 @@ final class HostRoutes {
 
     static void addTo(Router router, Node node, Home home) {
         HostRoutes all = new HostRoutes(home, new LoadRecorder(node));
-        router.add("GET", "/v1/host", all::host);
-        router.add("GET", "/v1/host/space", all::space);
-        router.add("GET", "/v1/load", all::load);
-        router.add("GET", "/v1/load/history", exchange -> all.history(exchange, LoadHistory.ALL));
+        router.add(Role.VIEWER, "GET", "/v1/host", all::host);
+        router.add(Role.VIEWER, "GET", "/v1/host/space", all::space);
+        router.add(Role.VIEWER, "GET", "/v1/load", all::load);
         router.add(
+                Role.VIEWER,
+                "GET",
+                "/v1/load/history",
+                exchange -> all.history(exchange, LoadHistory.ALL));
+        router.add(
+                Role.VIEWER,
                 "GET",
                 "/v1/vms/{vm}/history",
                 exchange -> all.history(exchange, node.get(exchange.path("vm")).key()));

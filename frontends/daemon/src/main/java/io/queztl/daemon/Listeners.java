@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import org.eclipse.jetty.server.HttpConfiguration;
 import org.eclipse.jetty.server.HttpConnectionFactory;
+import org.eclipse.jetty.server.SecureRequestCustomizer;
 import org.eclipse.jetty.server.Server;
 import org.eclipse.jetty.server.ServerConnector;
 import org.eclipse.jetty.util.ssl.SslContextFactory;
@@ -53,7 +54,7 @@ final class Listeners {
                 throw usage(
                         "cannot listen on %s without TLS: the token would be sent in clear text; add"
                                         .formatted(text)
-                                + " --tls-cert and --tls-key, or listen on 127.0.0.1.");
+                                + " --tls, or --tls-cert and --tls-key, or listen on 127.0.0.1.");
             }
             return new InetSocketAddress(host, Integer.parseInt(port));
         } catch (UnknownHostException e) {
@@ -68,7 +69,10 @@ final class Listeners {
     /** Listens on an address, with TLS if there is a certificate. */
     synchronized void listen(InetSocketAddress address) throws IOException {
         Path certificate = options.certificate();
-        HttpConnectionFactory plain = new HttpConnectionFactory(http);
+        HttpConfiguration own = new HttpConfiguration(http);
+        // Clients check the certificate, perhaps by its fingerprint and not by a name.
+        own.addCustomizer(new SecureRequestCustomizer(false));
+        HttpConnectionFactory plain = new HttpConnectionFactory(own);
         ServerConnector connector;
         if (certificate == null) {
             connector = new ServerConnector(server, plain);

@@ -8,6 +8,7 @@ import io.prometheus.metrics.model.snapshots.MetricSnapshots;
 import io.queztl.api.CheckpointInfo;
 import io.queztl.api.Node;
 import io.queztl.api.VmInfo;
+import io.queztl.api.access.Role;
 import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.control.Operation;
 import io.queztl.base.CommandException;
@@ -40,8 +41,8 @@ final class Metrics {
 
     static void addTo(Router router, Node node, Home home, DaemonPart part) {
         Metrics all = new Metrics(node, home, part);
-        router.add("GET", "/metrics", all::scrape);
-        router.add("GET", "/v1/vms/{vm}/usage", all::usage);
+        router.add(Role.VIEWER, "GET", "/metrics", all::scrape);
+        router.add(Role.VIEWER, "GET", "/v1/vms/{vm}/usage", all::usage);
     }
 
     private void usage(Exchange exchange) throws Problem, IOException {

@@ -38,6 +38,7 @@ final class Problem extends Exception {
     private static int status(ErrorCode code) {
         return switch (code) {
             case INVALID_ARGUMENT -> 400;
+            case DENIED -> 403;
             case NOT_FOUND -> 404;
             case CONFLICT -> 409;
             case BAD_IMAGE,

@@ -1,5 +1,6 @@
 package io.queztl.daemon;
 
+import io.queztl.api.access.Role;
 import io.queztl.api.request.Limit;
 import io.queztl.api.request.RequestException;
 import io.queztl.base.CommandException;
@@ -34,6 +35,7 @@ final class Router extends Handler.Abstract {
     private static final Pattern PARAMETER = Pattern.compile("\\{([a-z]+)(\\*?)}");
 
     private final Access access;
+    private final Guard guard;
     private final List<Route> routes = new ArrayList<>();
     private volatile long lastNanos = System.nanoTime();
 
@@ -45,27 +47,29 @@ final class Router extends Handler.Abstract {
     }
 
     private record Route(
-            String method, String path, Pattern pattern, boolean open, Action action) {}
+            String method, String path, Pattern pattern, @Nullable Role role, Action action) {}
 
-    Router(Access access) {
+    Router(Access access, Guard guard) {
+        this.guard = guard;
         this.access = access;
     }
 
     /**
      * Adds a route.
      *
+     * @param role the least that a caller needs; its calls of services are checked, too
      * @param path such as {@code /v1/vms/{vm}}; {@code {name*}} may have slashes
      */
-    void add(String method, String path, Action action) {
-        add(method, path, false, action);
+    void add(Role role, String method, String path, Action action) {
+        add(method, path, role, action);
     }
 
     /** Adds a GET route that needs no token. */
     void addOpen(String path, Action action) {
-        add("GET", path, true, action);
+        add("GET", path, null, action);
     }
 
-    private void add(String method, String path, boolean open, Action action) {
+    private void add(String method, String path, @Nullable Role role, Action action) {
         String pattern =
                 PARAMETER
                         .matcher(path)
@@ -74,12 +78,23 @@ final class Router extends Handler.Abstract {
                                         .formatted(
                                                 name.group(1),
                                                 name.group(2).isEmpty() ? "[^/]+" : ".+"));
-        routes.add(new Route(method, path, Pattern.compile(pattern), open, action));
+        routes.add(new Route(method, path, Pattern.compile(pattern), role, action));
     }
 
-    /** All routes, as {@code METHOD PATH}, for comparison with openapi.json. */
+    /** All routes, as {@code METHOD PATH ROLE}, for comparison with openapi.json. */
     List<String> all() {
-        return routes.stream().map(route -> route.method() + " " + route.path()).toList();
+        return routes.stream()
+                .map(route ->
+                        route.method()
+                                + " "
+                                + route.path()
+                                + " "
+                                + Objects.toString(route.role(), "none"))
+                .toList();
+    }
+
+    Guard guard() {
+        return guard;
     }
 
     /** When the last request arrived, by {@link System#nanoTime}. */
@@ -90,13 +105,13 @@ final class Router extends Handler.Abstract {
     @Override
     public boolean handle(Request request, Response response, Callback callback) {
         lastNanos = System.nanoTime();
-        Exchange exchange = new Exchange(request, response, callback);
+        Exchange exchange =
+                new Exchange(request, response, callback, access.identify(request), guard);
         response.getHeaders().put("X-Content-Type-Options", "nosniff");
         try {
-            boolean authorized = access.authorizes(request);
-            ConnectionGate.admit(exchange, authorized);
+            ConnectionGate.admit(exchange, exchange.caller().has(Role.VIEWER));
             Limit.checkQuery(Objects.requireNonNullElse(request.getHttpURI().getQuery(), ""));
-            dispatch(exchange, authorized, request.getMethod(), Request.getPathInContext(request));
+            dispatch(exchange, request.getMethod(), Request.getPathInContext(request));
         } catch (RequestException e) {
             // The rest of the body, if there is one, is not read.
             exchange.header("Connection", "close");
@@ -125,7 +140,7 @@ final class Router extends Handler.Abstract {
         return true;
     }
 
-    private void dispatch(Exchange exchange, boolean authorized, String method, String path)
+    private void dispatch(Exchange exchange, String method, String path)
             throws Problem, IOException, InterruptedException {
         TreeSet<String> others = new TreeSet<>();
         for (Route route : routes) {
@@ -137,11 +152,8 @@ final class Router extends Handler.Abstract {
                 others.add(route.method());
                 continue;
             }
-            if (!route.open() && !authorized) {
-                exchange.header("WWW-Authenticate", "Bearer");
-                throw new Problem(
-                        401,
-                        "missing or wrong token; send 'Authorization: Bearer TOKEN' with the token that 'queztl web' prints.");
+            if (route.role() instanceof Role role) {
+                authorize(exchange, role, method, path);
             }
             Map<String, String> names = new LinkedHashMap<>();
             for (String name : found.namedGroups().keySet()) {
@@ -159,6 +171,25 @@ final class Router extends Handler.Abstract {
         throw new Problem(
                 405,
                 "'%s' takes %s, not %s.".formatted(path, String.join(" and ", others), method));
+    }
+
+    private void authorize(Exchange exchange, Role role, String method, String path)
+            throws Problem {
+        Caller caller = exchange.caller();
+        try {
+            if (caller.role() == null) {
+                exchange.header("WWW-Authenticate", "Bearer");
+                throw new Problem(401, caller.problem());
+            }
+            caller.require(role);
+        } catch (Problem | CommandException e) {
+            access.auditor().failed(caller, method, path, e);
+            if (!exchange.request().consumeAvailable()) {
+                exchange.header("Connection", "close"); // its body is still arriving
+            }
+            throw e;
+        }
+        access.watch(exchange);
     }
 
     /** Sends the error response for a request that Jetty rejects before it is routed. */
@@ -201,6 +232,7 @@ final class Router extends Handler.Abstract {
             exchange.callback().failed(problem);
             return;
         }
+
         try {
             exchange.respond(
                     problem.status(),

@@ -1,9 +1,9 @@
 package io.queztl.daemon;
 
 import io.queztl.api.ForkOptions;
-import io.queztl.api.Node;
 import io.queztl.api.RestoreOptions;
 import io.queztl.api.SnapshotInfo;
+import io.queztl.api.access.Role;
 import io.queztl.api.control.Operation;
 import io.queztl.api.spec.PublishedPorts;
 import io.queztl.base.json.JsonObject;
@@ -17,22 +17,20 @@ import java.util.Map;
 final class SnapshotRoutes {
     private static final int MAX_COPIES = 100;
 
-    private final Node node;
     private final Tasks tasks;
 
-    private SnapshotRoutes(Node node, Tasks tasks) {
-        this.node = node;
+    private SnapshotRoutes(Tasks tasks) {
         this.tasks = tasks;
     }
 
-    static void addTo(Router router, Node node, Tasks tasks) {
-        SnapshotRoutes all = new SnapshotRoutes(node, tasks);
-        router.add("GET", "/v1/snapshots", all::list);
-        router.add("DELETE", "/v1/snapshots/{snapshot}", all::remove);
-        router.add("POST", "/v1/snapshots/{snapshot}/restore", all::restore);
-        router.add("POST", "/v1/vms/{vm}/snapshot", all::take);
-        router.add("POST", "/v1/vms/{vm}/fork", all::fork);
-        router.add("POST", "/v1/vms/{vm}/rollback", all::rollback);
+    static void addTo(Router router, Tasks tasks) {
+        SnapshotRoutes all = new SnapshotRoutes(tasks);
+        router.add(Role.VIEWER, "GET", "/v1/snapshots", all::list);
+        router.add(Role.OPERATOR, "DELETE", "/v1/snapshots/{snapshot}", all::remove);
+        router.add(Role.OPERATOR, "POST", "/v1/snapshots/{snapshot}/restore", all::restore);
+        router.add(Role.OPERATOR, "POST", "/v1/vms/{vm}/snapshot", all::take);
+        router.add(Role.OPERATOR, "POST", "/v1/vms/{vm}/fork", all::fork);
+        router.add(Role.OPERATOR, "POST", "/v1/vms/{vm}/rollback", all::rollback);
     }
 
     private static Map<String, Object> json(SnapshotInfo snapshot) {
@@ -51,11 +49,13 @@ final class SnapshotRoutes {
     }
 
     private void list(Exchange exchange) throws IOException {
-        exchange.json(200, node.snapshots().list().stream().map(SnapshotRoutes::json).toList());
+        exchange.json(
+                200,
+                exchange.node().snapshots().list().stream().map(SnapshotRoutes::json).toList());
     }
 
     private void remove(Exchange exchange) throws IOException {
-        node.snapshots().remove(exchange.path("snapshot"));
+        exchange.node().snapshots().remove(exchange.path("snapshot"));
         exchange.noContent();
     }
 
@@ -70,14 +70,14 @@ final class SnapshotRoutes {
                 "snapshot",
                 vm,
                 progress -> {
-                    Operation.Taken taken = node.snapshots().take(vm, name, false);
+                    Operation.Taken taken = exchange.node().snapshots().take(vm, name, false);
                     return Map.of("name", taken.name(), "stoodMicros", taken.stoodMicros());
                 });
     }
 
     /** Fails the request itself, not its task, if the snapshot is missing or unreadable. */
-    private String existing(String snapshot) {
-        return node.snapshots().inspect(snapshot).name();
+    private String existing(Exchange exchange, String snapshot) {
+        return exchange.node().snapshots().inspect(snapshot).name();
     }
 
     private void restore(Exchange exchange) throws Problem, IOException, InterruptedException {
@@ -86,12 +86,15 @@ final class SnapshotRoutes {
         RestoreOptions options =
                 RestoreOptions.named(body.textOrNull("name"))
                         .withPorts(MemberErrors.parse("ports", () -> PublishedPorts.parse(ports)));
-        String snapshot = existing(exchange.path("snapshot"));
+        String snapshot = existing(exchange, exchange.path("snapshot"));
         tasks.start(
                 exchange,
                 "restore",
                 null,
-                progress -> Map.of("vm", node.snapshots().restore(snapshot, options, progress)));
+                progress ->
+                        Map.of(
+                                "vm",
+                                exchange.node().snapshots().restore(snapshot, options, progress)));
     }
 
     private void fork(Exchange exchange) throws Problem, IOException, InterruptedException {
@@ -105,19 +108,20 @@ final class SnapshotRoutes {
                 exchange,
                 "fork",
                 vm,
-                progress -> Map.of("vms", node.snapshots().fork(vm, options, progress)));
+                progress -> Map.of("vms", exchange.node().snapshots().fork(vm, options, progress)));
     }
 
     private void rollback(Exchange exchange) throws Problem, IOException, InterruptedException {
-        String vm = node.resolve(exchange.path("vm")).key();
+        String vm = exchange.node().resolve(exchange.path("vm")).key();
         JsonObject body = exchange.body();
         String name = body.requiredText("snapshot");
         body.finish();
-        String snapshot = existing(name);
+        String snapshot = existing(exchange, name);
         tasks.start(
                 exchange,
                 "rollback",
                 vm,
-                progress -> Map.of("vm", node.snapshots().rollback(snapshot, vm, progress)));
+                progress ->
+                        Map.of("vm", exchange.node().snapshots().rollback(snapshot, vm, progress)));
     }
 }

@@ -1,8 +1,8 @@
 package io.queztl.daemon;
 
-import io.queztl.api.Node;
 import io.queztl.api.StreamRequest;
 import io.queztl.api.VmInfo;
+import io.queztl.api.access.Role;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.VmStream;
 import io.queztl.api.request.Limit;
@@ -21,33 +21,33 @@ final class SocketRoutes {
     /** How much earlier output a new client of a console receives: a few screens. */
     private static final int SHOWN_BYTES = 1 << 16;
 
-    private final Node node;
     private final ServerWebSocketContainer container;
 
-    private SocketRoutes(Node node, ServerWebSocketContainer container) {
-        this.node = node;
+    private SocketRoutes(ServerWebSocketContainer container) {
         this.container = container;
     }
 
-    static void addTo(Router router, Node node, Server server) {
+    static void addTo(Router router, Server server) {
         ServerWebSocketContainer container = ServerWebSocketContainer.ensure(server);
         container.setIdleTimeout(Duration.ZERO);
         container.setMaxBinaryMessageSize(Limit.WEBSOCKET_MESSAGE_BYTES.value());
         container.setMaxTextMessageSize(Limit.WEBSOCKET_MESSAGE_BYTES.value());
-        SocketRoutes all = new SocketRoutes(node, container);
-        router.add("GET", "/v1/vms/{vm}/console", all::console);
-        router.add("GET", "/v1/vms/{vm}/screen", all::screen);
-        router.add("GET", "/v1/vms/{vm}/shell", all::shell);
+        SocketRoutes all = new SocketRoutes(container);
+        router.add(Role.OPERATOR, "GET", "/v1/vms/{vm}/console", all::console);
+        router.add(Role.OPERATOR, "GET", "/v1/vms/{vm}/screen", all::screen);
+        router.add(Role.OPERATOR, "GET", "/v1/vms/{vm}/shell", all::shell);
     }
 
     private void console(Exchange exchange) throws Problem, IOException {
         String vm = exchange.path("vm");
         ConsoleSocket socket;
         try {
-            socket = new ConsoleSocket(node.open(vm, new StreamRequest.Console(SHOWN_BYTES)));
+            socket =
+                    new ConsoleSocket(
+                            exchange.node().open(vm, new StreamRequest.Console(SHOWN_BYTES)));
         } catch (CommandException e) {
-            VmInfo info = node.find(vm);
-            if (info == null || info.pid() == null) {
+            VmInfo info = exchange.node().find(vm);
+            if (e.code() == ErrorCode.DENIED || info == null || info.pid() == null) {
                 throw e;
             }
             socket = new ConsoleSocket(SocketRoutes::refuseForeground);
@@ -62,12 +62,12 @@ final class SocketRoutes {
     }
 
     private void screen(Exchange exchange) throws Problem, IOException {
-        VmStream screen = node.open(exchange.path("vm"), new StreamRequest.Screen());
+        VmStream screen = exchange.node().open(exchange.path("vm"), new StreamRequest.Screen());
         upgrade(exchange, new ConsoleSocket(screen));
     }
 
     private void shell(Exchange exchange) throws Problem, IOException {
-        String vm = node.get(exchange.path("vm")).key();
+        String vm = exchange.node().get(exchange.path("vm")).key();
         String command = exchange.query("command");
         String user = exchange.query("user");
         Operation.Exec program =
@@ -83,10 +83,21 @@ final class SocketRoutes {
                         (long) exchange.number("columns", 80, ConsoleSocket.MAX_CELLS),
                         false,
                         false);
-        upgrade(exchange, new ConsoleSocket(() -> node.openExec(vm, program)));
+        upgrade(exchange, new ConsoleSocket(() -> exchange.node().openExec(vm, program)));
     }
 
-    private void upgrade(Exchange exchange, ConsoleSocket socket) throws Problem, IOException {
+    private void upgrade(Exchange exchange, ConsoleSocket socket) throws Problem {
+        try {
+            upgrade(container, exchange, socket);
+        } catch (Problem e) {
+            socket.closeConsole();
+            throw e;
+        }
+    }
+
+    /** Makes the connection a WebSocket with a listener. */
+    static void upgrade(ServerWebSocketContainer container, Exchange exchange, Object socket)
+            throws Problem {
         // Set first, since the request may be complete when upgrade returns.
         exchange.upgraded(true);
         boolean upgraded =
@@ -102,9 +113,8 @@ final class SocketRoutes {
                         exchange.callback());
         if (!upgraded) {
             exchange.upgraded(false);
-            socket.closeConsole();
             exchange.header("Upgrade", "websocket");
-            throw new Problem(426, "the console needs a WebSocket; send an upgrade request.");
+            throw new Problem(426, "this route needs a WebSocket; send an upgrade request.");
         }
     }
 }

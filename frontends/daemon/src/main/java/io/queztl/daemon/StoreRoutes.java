@@ -1,13 +1,14 @@
 package io.queztl.daemon;
 
-import io.queztl.api.Node;
 import io.queztl.api.VmDefinitionJson;
+import io.queztl.api.access.Role;
 import io.queztl.api.resource.ImageSummary;
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.resource.NetworkRequest;
 import io.queztl.api.resource.VolumeInfo;
 import io.queztl.api.spec.ImageReference;
 import io.queztl.base.json.JsonObject;
+import io.queztl.guests.distro.Distro;
 import io.queztl.vmm.config.Membership;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -18,30 +19,29 @@ import java.util.Objects;
 
 /** {@code /v1/images}, {@code /v1/networks} and {@code /v1/volumes}. */
 final class StoreRoutes {
-    private final Node node;
     private final Tasks tasks;
 
-    private StoreRoutes(Node node, Tasks tasks) {
-        this.node = node;
+    private StoreRoutes(Tasks tasks) {
         this.tasks = tasks;
     }
 
-    static void addTo(Router router, Node node, Tasks tasks) {
-        StoreRoutes all = new StoreRoutes(node, tasks);
-        router.add("GET", "/v1/images", all::listImages);
-        router.add("POST", "/v1/images", all::pull);
-        router.add("DELETE", "/v1/images/{image*}", all::removeImage);
-        router.add("GET", "/v1/networks", all::listNetworks);
-        router.add("POST", "/v1/networks", all::createNetwork);
-        router.add("GET", "/v1/networks/{network}", all::inspectNetwork);
-        router.add("DELETE", "/v1/networks/{network}", all::removeNetwork);
-        router.add("POST", "/v1/networks/{network}/connect", all::connect);
-        router.add("POST", "/v1/networks/{network}/disconnect", all::disconnect);
-        router.add("GET", "/v1/volumes", all::listVolumes);
-        router.add("POST", "/v1/volumes", all::createVolume);
-        router.add("GET", "/v1/volumes/{volume}", all::inspectVolume);
-        router.add("DELETE", "/v1/volumes/{volume}", all::removeVolume);
-        router.add("POST", "/v1/volumes/{volume}/resize", all::resizeVolume);
+    static void addTo(Router router, Tasks tasks) {
+        StoreRoutes all = new StoreRoutes(tasks);
+        router.add(Role.VIEWER, "GET", "/v1/images", all::listImages);
+        router.add(Role.OPERATOR, "POST", "/v1/images", all::pull);
+        router.add(Role.OPERATOR, "DELETE", "/v1/images/{image*}", all::removeImage);
+        router.add(Role.VIEWER, "GET", "/v1/distros", StoreRoutes::listDistros);
+        router.add(Role.VIEWER, "GET", "/v1/networks", all::listNetworks);
+        router.add(Role.OPERATOR, "POST", "/v1/networks", all::createNetwork);
+        router.add(Role.VIEWER, "GET", "/v1/networks/{network}", all::inspectNetwork);
+        router.add(Role.OPERATOR, "DELETE", "/v1/networks/{network}", all::removeNetwork);
+        router.add(Role.OPERATOR, "POST", "/v1/networks/{network}/connect", all::connect);
+        router.add(Role.OPERATOR, "POST", "/v1/networks/{network}/disconnect", all::disconnect);
+        router.add(Role.VIEWER, "GET", "/v1/volumes", all::listVolumes);
+        router.add(Role.OPERATOR, "POST", "/v1/volumes", all::createVolume);
+        router.add(Role.VIEWER, "GET", "/v1/volumes/{volume}", all::inspectVolume);
+        router.add(Role.ADMIN, "DELETE", "/v1/volumes/{volume}", all::removeVolume);
+        router.add(Role.OPERATOR, "POST", "/v1/volumes/{volume}/resize", all::resizeVolume);
     }
 
     // ---- images
@@ -58,17 +58,22 @@ final class StoreRoutes {
     }
 
     private void listImages(Exchange exchange) throws IOException {
-        exchange.json(200, node.images().list().stream().map(StoreRoutes::json).toList());
+        exchange.json(
+                200, exchange.node().images().list().stream().map(StoreRoutes::json).toList());
     }
 
     private void pull(Exchange exchange) throws Problem, IOException, InterruptedException {
         ImageReference image = ImageReference.parse(exchange.body().requiredText("image"));
-        tasks.start(exchange, "pull", null, progress -> json(node.images().pull(image, progress)));
+        tasks.start(
+                exchange,
+                "pull",
+                null,
+                progress -> json(exchange.node().images().pull(image, progress)));
     }
 
     private void removeImage(Exchange exchange) throws Problem, IOException {
         String name = exchange.path("image");
-        if (!node.images().remove(ImageReference.parse(name))) {
+        if (!exchange.node().images().remove(ImageReference.parse(name))) {
             throw new Problem(
                     404,
                     "there is no image '%s'; GET /v1/images lists the images.".formatted(name));
@@ -76,12 +81,21 @@ final class StoreRoutes {
         exchange.noContent();
     }
 
+    private static void listDistros(Exchange exchange) throws IOException {
+        exchange.json(
+                200,
+                Distro.ALL.stream()
+                        .map(each -> Map.of("name", each.name(), "user", each.publisher().name()))
+                        .toList());
+    }
+
     // ---- networks
 
     private void listNetworks(Exchange exchange) throws IOException {
         List<Map<String, Object>> all = new ArrayList<>();
-        node.networks().list().forEach(network -> all.add(network.json()));
-        node.networks()
+        exchange.node().networks().list().forEach(network -> all.add(network.json()));
+        exchange.node()
+                .networks()
                 .damaged()
                 .forEach((name, reason) -> all.add(Map.of("name", name, "damaged", reason)));
         exchange.json(200, all);
@@ -99,18 +113,18 @@ final class StoreRoutes {
                         body.textOrNull("bridge"),
                         null);
         body.finish();
-        NetworkInfo network = node.networks().create(request);
+        NetworkInfo network = exchange.node().networks().create(request);
         exchange.header("Location", "/v1/networks/" + network.name());
         exchange.json(201, network.json());
     }
 
     private void inspectNetwork(Exchange exchange) throws IOException {
-        NetworkInfo network = node.networks().get(exchange.path("network"));
-        exchange.json(200, network.json(node.networks().members(network)));
+        NetworkInfo network = exchange.node().networks().get(exchange.path("network"));
+        exchange.json(200, network.json(exchange.node().networks().members(network)));
     }
 
     private void removeNetwork(Exchange exchange) throws IOException {
-        node.networks().remove(exchange.path("network"));
+        exchange.node().networks().remove(exchange.path("network"));
         exchange.noContent();
     }
 
@@ -124,7 +138,7 @@ final class StoreRoutes {
         MemberErrors.parse("aliases", () -> new Membership(network, aliases, null));
         Membership membership =
                 MemberErrors.parse("address", () -> new Membership(network, aliases, address));
-        String assigned = node.networks().connect(vm, membership, null);
+        String assigned = exchange.node().networks().connect(vm, membership, null);
         exchange.json(200, assigned == null ? Map.of() : Map.of("address", assigned));
     }
 
@@ -132,7 +146,7 @@ final class StoreRoutes {
         JsonObject body = exchange.body();
         String vm = body.requiredText("vm");
         body.finish();
-        node.networks().disconnect(vm, exchange.path("network"));
+        exchange.node().networks().disconnect(vm, exchange.path("network"));
         exchange.noContent();
     }
 
@@ -141,10 +155,10 @@ final class StoreRoutes {
     private void listVolumes(Exchange exchange) throws Problem, IOException {
         boolean users = exchange.flag("users");
         List<Map<String, Object>> all = new ArrayList<>();
-        for (VolumeInfo volume : node.volumes().list()) {
+        for (VolumeInfo volume : exchange.node().volumes().list()) {
             Map<String, Object> members = volume.json();
             if (users) {
-                members.put("users", node.volumes().users(volume.name()));
+                members.put("users", exchange.node().volumes().users(volume.name()));
             }
             all.add(members);
         }
@@ -161,22 +175,23 @@ final class StoreRoutes {
         if (bytes != null && !disk) {
             throw new Problem(400, "'sizeBytes' needs 'disk': a folder volume has no size.");
         }
-        boolean existed = node.volumes().locate(name) != null;
+        boolean existed = exchange.node().volumes().locate(name) != null;
         VolumeInfo volume =
                 disk
-                        ? node.volumes()
+                        ? exchange.node()
+                                .volumes()
                                 .createDisk(
                                         name,
                                         labels,
                                         Objects.requireNonNullElse(
                                                 bytes, VolumeInfo.Disk.DEFAULT_BYTES))
-                        : node.volumes().create(name, labels);
+                        : exchange.node().volumes().create(name, labels);
         exchange.header("Location", "/v1/volumes/" + volume.name());
         exchange.json(existed ? 200 : 201, volume.json());
     }
 
     private void inspectVolume(Exchange exchange) throws IOException {
-        exchange.json(200, node.volumes().get(exchange.path("volume")).json());
+        exchange.json(200, exchange.node().volumes().get(exchange.path("volume")).json());
     }
 
     private void resizeVolume(Exchange exchange) throws Problem, IOException {
@@ -186,11 +201,11 @@ final class StoreRoutes {
         if (bytes == null) {
             throw new Problem(400, "'sizeBytes' is missing; add it as a number.");
         }
-        exchange.json(200, node.volumes().resize(exchange.path("volume"), bytes).json());
+        exchange.json(200, exchange.node().volumes().resize(exchange.path("volume"), bytes).json());
     }
 
     private void removeVolume(Exchange exchange) throws IOException {
-        node.volumes().remove(exchange.path("volume"));
+        exchange.node().volumes().remove(exchange.path("volume"));
         exchange.noContent();
     }
 }

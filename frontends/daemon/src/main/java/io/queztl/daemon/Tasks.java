@@ -1,5 +1,6 @@
 package io.queztl.daemon;
 
+import io.queztl.api.access.Role;
 import io.queztl.api.cluster.MigrationProgress;
 import io.queztl.base.json.RecordJson;
 import java.io.IOException;
@@ -43,6 +44,7 @@ final class Tasks {
     /** One task. */
     static final class Task implements Progress {
         private final long id;
+        private final String owner;
         private final String kind;
         private final @Nullable String vm;
         private final Instant begun = Instant.now();
@@ -53,7 +55,8 @@ final class Tasks {
         private @Nullable Object result;
         private @Nullable Problem problem;
 
-        private Task(long id, String kind, @Nullable String vm) {
+        private Task(long id, String owner, String kind, @Nullable String vm) {
+            this.owner = owner;
             this.id = id;
             this.kind = kind;
             this.vm = vm;
@@ -91,6 +94,10 @@ final class Tasks {
         public synchronized void migration(MigrationProgress figures) {
             progress = "%s: %s".formatted(figures.vm(), figures.phase());
             migration = figures;
+        }
+
+        private boolean isVisibleTo(Caller caller) {
+            return caller.has(Role.ADMIN) || caller.name().equals(owner);
         }
 
         private boolean isDone() {
@@ -131,7 +138,7 @@ final class Tasks {
     void start(Exchange exchange, String kind, @Nullable String vm, Work work)
             throws Problem, IOException, InterruptedException {
         int seconds = exchange.number("wait", 0, MOST_SECONDS);
-        Task task = begin(kind, vm, work);
+        Task task = begin(exchange.caller(), kind, vm, work);
         exchange.request().addIdleTimeoutListener(e -> false);
         task.await(seconds);
         Problem problem = task.problem();
@@ -142,8 +149,8 @@ final class Tasks {
         exchange.json(task.isDone() ? 200 : 202, task.members());
     }
 
-    private synchronized Task begin(String kind, @Nullable String vm, Work work) {
-        Task task = new Task(++last, kind, vm);
+    private synchronized Task begin(Caller caller, String kind, @Nullable String vm, Work work) {
+        Task task = new Task(++last, caller.name(), kind, vm);
         all.put(task.id, task);
         if (all.size() > REMEMBERED) {
             // Drop the oldest finished task, if there is one.
@@ -161,9 +168,13 @@ final class Tasks {
         return all.values().stream().anyMatch(task -> !task.isDone());
     }
 
-    /** The recent tasks, oldest first. */
-    synchronized List<Map<String, @Nullable Object>> list() {
-        return new ArrayList<>(all.values().stream().map(Task::members).toList());
+    /** The recent tasks of a caller, or for an admin all; oldest first. */
+    synchronized List<Map<String, @Nullable Object>> list(Caller caller) {
+        return new ArrayList<>(
+                all.values().stream()
+                        .filter(task -> task.isVisibleTo(caller))
+                        .map(Task::members)
+                        .toList());
     }
 
     /** Responds with a task, when it is done or after the {@code wait} seconds of the request. */
@@ -172,7 +183,7 @@ final class Tasks {
         synchronized (this) {
             task = id.matches("[0-9]{1,18}") ? all.get(Long.valueOf(id)) : null;
         }
-        if (task == null) {
+        if (task == null || !task.isVisibleTo(exchange.caller())) {
             throw new Problem(404, "task '%s' does not exist, or has expired.".formatted(id));
         }
         exchange.request().addIdleTimeoutListener(e -> false);

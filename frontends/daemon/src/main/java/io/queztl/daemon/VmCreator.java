@@ -16,7 +16,6 @@ final class VmCreator {
     /** The label with the {@code Idempotency-Key} of the request that created a VM. */
     private static final String KEY = "queztl.idempotency-key";
 
-    private final Node node;
     private final LocalNode local;
     private final DaemonPart part;
     private final ReentrantLock creating = new ReentrantLock();
@@ -28,8 +27,8 @@ final class VmCreator {
      */
     record Created(String id, boolean isNew) {}
 
-    VmCreator(Node node, LocalNode local, DaemonPart part) {
-        this.node = node;
+    VmCreator(LocalNode local, DaemonPart part) {
+
         this.local = local;
         this.part = part;
     }
@@ -40,10 +39,10 @@ final class VmCreator {
      * @param key the request's {@code Idempotency-Key}, or null
      * @param toStart whether the VM needs a place in the start queue
      */
-    Created create(VmDefinition vm, @Nullable String key, boolean toStart)
+    Created create(Node node, VmDefinition vm, @Nullable String key, boolean toStart)
             throws Problem, IOException, InterruptedException {
         if (key == null) {
-            return createNew(vm, toStart);
+            return createNew(node, vm, toStart);
         }
         int most = Limit.IDEMPOTENCY_KEY_CHARACTERS.value();
         if (key.isEmpty() || key.length() > most) {
@@ -57,14 +56,15 @@ final class VmCreator {
             VmRef here = local.withLabel(KEY, key);
             String earlier = here == null ? part.withLabel(KEY, key) : here.key();
             return earlier == null
-                    ? createNew(vm.withLabels(labels), toStart)
+                    ? createNew(node, vm.withLabels(labels), toStart)
                     : new Created(earlier, false);
         } finally {
             creating.unlock();
         }
     }
 
-    private Created createNew(VmDefinition vm, boolean toStart) throws Problem, IOException {
+    private Created createNew(Node node, VmDefinition vm, boolean toStart)
+            throws Problem, IOException {
         if (toStart) {
             admitStart();
         }

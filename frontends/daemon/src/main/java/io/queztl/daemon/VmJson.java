@@ -13,10 +13,21 @@ import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 
 /** Translates the bodies of {@link VmRoutes} into the arguments of a node. */
 final class VmJson {
     private VmJson() {}
+
+    /** Reads a caller's VM. Only for an admin does that look at files of the host. */
+    static VmDefinition definition(Exchange exchange, JsonObject body, Home home) throws Problem {
+        JsonObject given = JsonObject.of(body.members());
+        exchange.unlessAdmin(
+                "vm.create",
+                Objects.toString(given.get("name"), ""),
+                host -> host.checkSources(given.texts("volumes")));
+        return definition(body, home);
+    }
 
     /**
      * Reads the body of {@code POST /v1/vms}. The members {@code restart}, {@code health}, {@code

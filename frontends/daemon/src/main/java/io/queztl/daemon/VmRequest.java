@@ -1,6 +1,7 @@
 package io.queztl.daemon;
 
 import io.queztl.api.resource.ImageService;
+import io.queztl.api.spec.CloudInit;
 import io.queztl.api.spec.ContainerSetup;
 import io.queztl.api.spec.FirstBoot;
 import io.queztl.api.spec.Guest;
@@ -13,8 +14,11 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.RecordJson;
 import io.queztl.base.process.ShellText;
+import io.queztl.guests.distro.Distro;
 import io.queztl.node.SpecResolver;
 import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.config.DisplayConfig;
+import io.queztl.vmm.config.GpuConfig;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.MemorySize;
 import io.queztl.vmm.config.NetConfig;
@@ -23,6 +27,7 @@ import io.queztl.vmm.config.VmException;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -48,6 +53,12 @@ import org.jspecify.annotations.Nullable;
  * @param limits in the syntax of {@code --limit}; null for none
  * @param maxCpus the limit for adding vCPUs; null for {@code cpus}
  * @param maxMemory the limit for adding memory; null for {@code memory}
+ * @param distro the name of a distribution to boot
+ * @param cdrom the path of an ISO image to boot
+ * @param firmware what boots that, or else the disks; null for OVMF with a disc, else none
+ * @param systemDisk a disk volume that becomes the firmware's first disk
+ * @param screen add a screen
+ * @param gpu add a simulated GPU
  */
 public record VmRequest(
         @Nullable String image,
@@ -68,7 +79,14 @@ public record VmRequest(
         boolean tty,
         @Nullable String limits,
         @Nullable Integer maxCpus,
-        @Nullable String maxMemory) {
+        @Nullable String maxMemory,
+        @Nullable String distro,
+        @Nullable String cdrom,
+        @Nullable String firmware,
+        @Nullable String systemDisk,
+        boolean screen,
+        boolean gpu) {
+    private static final String DISTRO_MEMORY = "1G";
     private static final RecordJson JSON =
             new RecordJson(
                     Map.of(),
@@ -87,7 +105,11 @@ public record VmRequest(
      */
     static VmRequest read(Map<?, ?> members) {
         try {
-            return JSON.read(VmRequest.class, members);
+            Map<Object, Object> all = new LinkedHashMap<>(members);
+            if (all.get("distro") != null) {
+                all.putIfAbsent("memory", DISTRO_MEMORY);
+            }
+            return JSON.read(VmRequest.class, all);
         } catch (RecordJson.ShapeException e) {
             throw new CommandException(ErrorCode.INVALID_ARGUMENT, e.getMessage() + ".");
         }
@@ -103,8 +125,20 @@ public record VmRequest(
         SpecResolver resolver = new SpecResolver(home);
         Guest guest = MemberErrors.combine(() -> guest(new Guest.Linux(null, false, false, false)));
         VmSpecBuilder spec = VmSpec.builder(guest);
+        if (systemDisk instanceof String name) {
+            spec.device(MemberErrors.parse("systemDisk", () -> resolver.wholeDisk(name)));
+        }
         for (String disk : disks) {
             spec.device(MemberErrors.parse("disks", () -> DiskConfig.parse(disk)));
+        }
+        if (cdrom != null) {
+            spec.device(DiskConfig.ofDisc(cdrom));
+        }
+        if (screen) {
+            spec.device(DisplayConfig.of(DisplayConfig.Viewer.NONE));
+        }
+        if (gpu) {
+            spec.device(new GpuConfig(GpuConfig.Backend.SIMULATOR, GpuConfig.DEFAULT_MEMORY, 100));
         }
         for (String net : nets.isEmpty() ? List.of("user") : nets) {
             NetConfig config =
@@ -123,8 +157,12 @@ public record VmRequest(
         if (rates != null) {
             spec.limits(MemberErrors.parse("limits", () -> Limits.NONE.parse(rates)));
         }
-        spec.agent()
-                .cpus(cpus)
+        if (guest instanceof Guest.Firmware) {
+            spec.restarts(true); // an installer ends with a reboot
+        } else {
+            spec.agent();
+        }
+        spec.cpus(cpus)
                 .memoryBytes(bytes("memory", memory))
                 .tty(tty)
                 .interactive(tty)
@@ -138,7 +176,39 @@ public record VmRequest(
         return size == null ? 0 : MemberErrors.parse(member, () -> MemorySize.parse(size));
     }
 
+    /** Returns a guest with its own kernel and cloud-init. */
+    private Guest system(Guest.Linux linux) {
+        if (image != null
+                || !command.isEmpty()
+                || !environment.isEmpty()
+                || workingFolder != null) {
+            throw CommandException.usage(
+                    "'image', 'command', 'environment' and 'workingFolder' do not go with 'distro', 'cdrom' or 'firmware'; leave them out.");
+        }
+        CloudInit init = new CloudInit(new FirstBoot(sshKeys, hostName), user, List.of(), null);
+        if (distro instanceof String name && !hasFirmware()) {
+            return new Guest.Distro(
+                    MemberErrors.parse("distro", () -> Distro.named(name)).name(),
+                    Guest.Pull.MISSING,
+                    persist,
+                    init,
+                    linux);
+        }
+        if (distro != null || persist != null || !volumes.isEmpty()) {
+            throw CommandException.usage(
+                    "'distro', 'persist' and 'volumes' do not go with 'cdrom', 'firmware' or 'systemDisk'; leave them out.");
+        }
+        return new Guest.Firmware(Objects.requireNonNullElse(firmware, "ovmf"), null, false, init);
+    }
+
+    private boolean hasFirmware() {
+        return cdrom != null || firmware != null || systemDisk != null;
+    }
+
     private Guest guest(Guest.Linux linux) {
+        if (distro != null || hasFirmware()) {
+            return system(linux);
+        }
         boolean debian = ImageService.DEBIAN.equals(image);
         if (image == null || debian) {
             boolean others =
@@ -157,7 +227,7 @@ public record VmRequest(
         if (!debian && !sshKeys.isEmpty()) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "'sshKeys' applies only to the image 'debian'; leave it out.");
+                    "'sshKeys' applies only to the image 'debian' and to a 'distro'; leave it out.");
         }
         if (debian) {
             return new Guest.Debian(new FirstBoot(sshKeys, hostName), persist, linux);

@@ -5,6 +5,7 @@ import io.queztl.api.StopOptions;
 import io.queztl.api.StreamRequest;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmRef;
+import io.queztl.api.access.Role;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.VmStream;
 import io.queztl.api.request.GuestOutput;
@@ -29,49 +30,50 @@ import org.jspecify.annotations.Nullable;
 final class VmRoutes {
     private static final int MAX_LINES = 1_000_000;
 
-    private final Node node;
     private final Home home;
     private final Tasks tasks;
     private final VmCreator creator;
 
-    private VmRoutes(Node node, Home home, VmCreator creator, Tasks tasks) {
-        this.node = node;
+    private VmRoutes(Home home, VmCreator creator, Tasks tasks) {
         this.home = home;
         this.creator = creator;
         this.tasks = tasks;
     }
 
-    static void addTo(Router router, Node node, Home home, VmCreator creator, Tasks tasks) {
-        VmRoutes all = new VmRoutes(node, home, creator, tasks);
-        router.add("GET", "/v1/vms", all::list);
-        router.add("POST", "/v1/vms", all::create);
-        router.add("GET", "/v1/vms/{vm}", all::inspect);
-        router.add("PATCH", "/v1/vms/{vm}", all::update);
-        router.add("DELETE", "/v1/vms/{vm}", all::delete);
-        router.add("POST", "/v1/vms/{vm}/start", all::start);
-        router.add("POST", "/v1/vms/{vm}/stop", all::stop);
-        router.add("POST", "/v1/vms/{vm}/restart", all::restart);
-        router.add("POST", "/v1/vms/{vm}/pause", all.calling(new Operation.Pause()));
-        router.add("POST", "/v1/vms/{vm}/resume", all.calling(new Operation.Resume()));
-        router.add("GET", "/v1/vms/{vm}/stats", all::statistics);
-        router.add("GET", "/v1/vms/{vm}/display", all::display);
-        router.add("GET", "/v1/vms/{vm}/screenshot", all::screenshot);
-        router.add("GET", "/v1/vms/{vm}/logs", all::logs);
-        router.add("POST", "/v1/vms/{vm}/exec", all::exec);
+    static void addTo(Router router, Home home, VmCreator creator, Tasks tasks) {
+        VmRoutes all = new VmRoutes(home, creator, tasks);
+        router.add(Role.VIEWER, "GET", "/v1/vms", all::list);
+        router.add(Role.OPERATOR, "POST", "/v1/vms", all::create);
+        router.add(Role.VIEWER, "GET", "/v1/vms/{vm}", all::inspect);
+        router.add(Role.OPERATOR, "PATCH", "/v1/vms/{vm}", all::update);
+        router.add(Role.OPERATOR, "DELETE", "/v1/vms/{vm}", all::delete);
+        router.add(Role.OPERATOR, "POST", "/v1/vms/{vm}/start", all::start);
+        router.add(Role.OPERATOR, "POST", "/v1/vms/{vm}/stop", all::stop);
+        router.add(Role.OPERATOR, "POST", "/v1/vms/{vm}/restart", all::restart);
+        router.add(Role.OPERATOR, "POST", "/v1/vms/{vm}/pause", all.calling(new Operation.Pause()));
+        router.add(
+                Role.OPERATOR, "POST", "/v1/vms/{vm}/resume", all.calling(new Operation.Resume()));
+        router.add(Role.VIEWER, "GET", "/v1/vms/{vm}/stats", all::statistics);
+        router.add(Role.OPERATOR, "GET", "/v1/vms/{vm}/display", all::display);
+        router.add(Role.OPERATOR, "GET", "/v1/vms/{vm}/screenshot", all::screenshot);
+        router.add(Role.VIEWER, "GET", "/v1/vms/{vm}/logs", all::logs);
+        router.add(Role.OPERATOR, "POST", "/v1/vms/{vm}/exec", all::exec);
     }
 
     private void list(Exchange exchange) throws Problem, IOException {
         exchange.json(
                 200,
-                node.list(exchange.flag("all")).stream().map(RecordJson.PLAIN::write).toList());
+                exchange.node().list(exchange.flag("all")).stream()
+                        .map(RecordJson.PLAIN::write)
+                        .toList());
     }
 
     private void inspect(Exchange exchange) throws IOException {
-        exchange.json(200, details(exchange.path("vm")));
+        exchange.json(200, details(exchange, exchange.path("vm")));
     }
 
-    private Map<String, @Nullable Object> details(String vm) {
-        return node.inspect(vm).members(home);
+    private Map<String, @Nullable Object> details(Exchange exchange, String vm) {
+        return exchange.node().inspect(vm).members(home);
     }
 
     // ---- creating, updating and deleting
@@ -79,14 +81,14 @@ final class VmRoutes {
     private void create(Exchange exchange) throws Problem, IOException, InterruptedException {
         JsonObject body = exchange.requiredBody();
         boolean start = !Boolean.FALSE.equals(body.get("start"));
-        VmDefinition definition = VmJson.definition(body, home);
+        VmDefinition definition = VmJson.definition(exchange, body, home);
         String key = exchange.request().getHeaders().get("Idempotency-Key");
         // Another node may first have to receive the image.
         exchange.request().addIdleTimeoutListener(e -> false);
-        VmCreator.Created vm = creator.create(definition, key, start);
+        VmCreator.Created vm = creator.create(exchange.node(), definition, key, start);
         exchange.header("Location", "/v1/vms/" + vm.id());
         if (!start) {
-            exchange.json(201, details(vm.id()));
+            exchange.json(201, details(exchange, vm.id()));
             return;
         }
         tasks.start(
@@ -95,20 +97,20 @@ final class VmRoutes {
                 vm.id(),
                 progress -> {
                     if (vm.isNew()) {
-                        startOrRemove(vm.id(), progress);
+                        startOrRemove(exchange, vm.id(), progress);
                     }
-                    return details(vm.id());
+                    return details(exchange, vm.id());
                 });
     }
 
     /** A failed request leaves no VM behind, so the client can repeat it with the same name. */
-    private void startOrRemove(String id, Consumer<String> progress)
+    private void startOrRemove(Exchange exchange, String id, Consumer<String> progress)
             throws IOException, InterruptedException {
         try {
-            node.start(id, progress);
+            exchange.node().start(id, progress);
         } catch (CommandException e) {
             try {
-                node.remove(id, true);
+                exchange.node().remove(id, true);
             } catch (CommandException other) {
                 e.addSuppressed(other);
             }
@@ -117,12 +119,16 @@ final class VmRoutes {
     }
 
     private void update(Exchange exchange) throws Problem, IOException, InterruptedException {
-        String vm = node.resolve(exchange.path("vm")).key();
-        exchange.json(200, details(node.update(vm, VmJson.update(exchange.body())).key()));
+        String vm = exchange.node().resolve(exchange.path("vm")).key();
+        exchange.json(
+                200,
+                details(
+                        exchange,
+                        exchange.node().update(vm, VmJson.update(exchange.body())).key()));
     }
 
     private void delete(Exchange exchange) throws Problem, IOException, InterruptedException {
-        node.remove(exchange.path("vm"), exchange.flag("force"));
+        exchange.node().remove(exchange.path("vm"), exchange.flag("force"));
         exchange.noContent();
     }
 
@@ -130,7 +136,7 @@ final class VmRoutes {
 
     /** Resolves the VM before a task starts, so that a wrong name fails the request itself. */
     private String persistentId(Exchange exchange) throws Problem {
-        VmRef vm = node.resolve(exchange.path("vm"));
+        VmRef vm = exchange.node().resolve(exchange.path("vm"));
         String id = vm.id();
         if (id == null) {
             throw new Problem(
@@ -154,21 +160,21 @@ final class VmRoutes {
                 "start",
                 id,
                 progress -> {
-                    node.start(id, progress);
-                    return details(id);
+                    exchange.node().start(id, progress);
+                    return details(exchange, id);
                 });
     }
 
     private void stop(Exchange exchange) throws Problem, IOException, InterruptedException {
-        String vm = node.resolve(exchange.path("vm")).key();
+        String vm = exchange.node().resolve(exchange.path("vm")).key();
         StopOptions how = stopOptions(exchange);
         tasks.start(
                 exchange,
                 "stop",
                 vm,
                 progress -> {
-                    node.stop(vm, how);
-                    return node.find(vm) == null ? null : details(vm);
+                    exchange.node().stop(vm, how);
+                    return exchange.node().find(vm) == null ? null : details(exchange, vm);
                 });
     }
 
@@ -180,9 +186,9 @@ final class VmRoutes {
                 "restart",
                 id,
                 progress -> {
-                    node.stop(id, how);
-                    node.start(id, progress);
-                    return details(id);
+                    exchange.node().stop(id, how);
+                    exchange.node().start(id, progress);
+                    return details(exchange, id);
                 });
     }
 
@@ -191,23 +197,26 @@ final class VmRoutes {
     /** A route for an operation without arguments or result. */
     private Router.Action calling(Operation<Operation.Done> operation) {
         return exchange -> {
-            node.call(exchange.path("vm"), operation);
+            exchange.node().call(exchange.path("vm"), operation);
             exchange.noContent();
         };
     }
 
     private void statistics(Exchange exchange) throws IOException {
-        exchange.json(200, node.call(exchange.path("vm"), new Operation.Statistics()).sections());
+        exchange.json(
+                200,
+                exchange.node().call(exchange.path("vm"), new Operation.Statistics()).sections());
     }
 
     private void display(Exchange exchange) throws IOException {
         exchange.json(
                 200,
-                RecordJson.PLAIN.write(node.call(exchange.path("vm"), new Operation.Display())));
+                RecordJson.PLAIN.write(
+                        exchange.node().call(exchange.path("vm"), new Operation.Display())));
     }
 
     private void screenshot(Exchange exchange) throws IOException {
-        byte[] png = node.screenshot(exchange.path("vm"));
+        byte[] png = exchange.node().screenshot(exchange.path("vm"));
         exchange.header("Cache-Control", "no-store");
         exchange.respond(200, "image/png", png);
     }
@@ -216,7 +225,7 @@ final class VmRoutes {
         boolean follow = exchange.flag("follow");
         long tail = exchange.number("tail", -1, MAX_LINES);
         StreamRequest request = new StreamRequest.Logs(tail < 0 ? null : tail, follow);
-        try (VmStream log = node.open(exchange.path("vm"), request)) {
+        try (VmStream log = exchange.node().open(exchange.path("vm"), request)) {
             OutputStream out = exchange.stream("text/plain;charset=utf-8");
             if (!log.copyTo(out, OutputStream.nullOutputStream(), exchange::clientWaits)) {
                 exchange.callback().failed(new EOFException("the client has disconnected"));
@@ -236,7 +245,7 @@ final class VmRoutes {
         GuestOutput errors = new GuestOutput();
         exchange.request().addIdleTimeoutListener(e -> false);
         Map<String, Object> result = new LinkedHashMap<>();
-        result.put("status", node.exec(exchange.path("vm"), program, in, out, errors));
+        result.put("status", exchange.node().exec(exchange.path("vm"), program, in, out, errors));
         putOutput(result, "output", out.toByteArray());
         putOutput(result, "errors", errors.toByteArray());
         exchange.json(200, result);

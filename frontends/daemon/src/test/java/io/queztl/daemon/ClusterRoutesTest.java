@@ -44,7 +44,7 @@ class ClusterRoutesTest {
 
     @BeforeEach
     void start() throws Exception {
-        Access access = Access.of(folder.resolve("token"));
+        Access access = Access.of(new Home(Map.of("XDG_DATA_HOME", folder.toString())));
         token = access.token();
         LocalNode local = new LocalNode(new Home(Map.of("XDG_DATA_HOME", folder.toString())));
         connector.setHost("127.0.0.1");

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.api.VmEvent;
 import io.queztl.api.VmInfo;
+import io.queztl.api.access.AuditEntry;
+import io.queztl.api.access.TokenInfo;
 import io.queztl.api.backup.BackupInfo;
 import io.queztl.api.backup.Retention;
 import io.queztl.api.backup.ScheduleInfo;
@@ -19,6 +21,7 @@ import io.queztl.api.control.Operation;
 import io.queztl.api.spec.PlacementSpec;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import io.queztl.node.LocalNode;
 import java.io.InputStream;
 import java.lang.reflect.RecordComponent;
@@ -60,6 +63,8 @@ class ContractTest {
     static Stream<Arguments> record_hasTheMembersOfItsSchema() {
         return Stream.of(
                 Arguments.of("Vm", VmInfo.class),
+                Arguments.of("Token", TokenInfo.class),
+                Arguments.of("AuditEntry", AuditEntry.class),
                 Arguments.of("Backup", BackupInfo.class),
                 Arguments.of("BackupSchedule", ScheduleInfo.class),
                 Arguments.of("Retention", Retention.class),
@@ -81,7 +86,7 @@ class ContractTest {
     @Test
     void everyRoute_isInOpenApi() throws Exception {
         LocalNode node = new LocalNode(new Home(Map.of("XDG_DATA_HOME", folder.toString())));
-        Access access = Access.of(folder.resolve("token"));
+        Access access = Access.of(node.home());
         Router router =
                 Daemon.router(access, node, node, new DaemonPart(), new Tasks(), new Server());
         List<String> written = new ArrayList<>();
@@ -95,12 +100,20 @@ class ContractTest {
                                             .get("paths"));
             paths.forEach((path, methods) -> {
                 for (Object method : ((Map<?, ?>) Objects.requireNonNull(methods)).keySet()) {
-                    written.add(String.valueOf(method).toUpperCase(Locale.ROOT) + " " + path);
+                    written.add(
+                            String.valueOf(method).toUpperCase(Locale.ROOT)
+                                    + " "
+                                    + path
+                                    + " "
+                                    + JsonObject.of(methods)
+                                            .object(String.valueOf(method))
+                                            .text("x-role"));
                 }
             });
         }
         // They need the listeners of a running daemon.
-        written.removeAll(List.of("POST /v1/web", "POST /v1/docker"));
+        written.removeAll(
+                List.of("POST /v1/web admin", "POST /v1/docker admin", "GET /v1/rpc viewer"));
         assertThat(router.all().stream().map(route -> route.replace("*}", "}")))
                 .containsExactlyInAnyOrderElementsOf(written);
     }

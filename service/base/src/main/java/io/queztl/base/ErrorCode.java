@@ -38,6 +38,9 @@ public enum ErrorCode {
     /** A node does not answer, or the cluster has no quorum. */
     UNAVAILABLE(14),
 
+    /** The token is not valid, or its role does not allow the request. */
+    DENIED(16),
+
     /** A bug in Queztl. */
     INTERNAL(125),
 

@@ -2,6 +2,7 @@ package io.queztl.cluster;
 
 import io.queztl.api.GroupService;
 import io.queztl.api.Node;
+import io.queztl.api.access.AccessService;
 import io.queztl.api.backup.BackupService;
 import io.queztl.api.cluster.ClusterService;
 import io.queztl.api.cluster.FailoverService;
@@ -121,13 +122,18 @@ public final class ClusterHost implements AutoCloseable {
         }
     }
 
-    /** Resumes the node's membership without waiting for a quorum, and opens the private socket. */
-    public synchronized void start() throws IOException, InterruptedException {
+    /**
+     * Resumes the node's membership without waiting for a quorum, and opens the private socket.
+     *
+     * @param access is served there, too
+     */
+    public synchronized void start(AccessService access) throws IOException, InterruptedException {
         members.resume();
         RpcServer server = new RpcServer(local.home());
         server.add(Node.class, node);
         server.add(Invitations.class, members.invitations());
-        server.add(FailoverService.class, new Failovers());
+        server.add(FailoverService.class, failovers());
+        server.add(AccessService.class, access);
         listener = LocalListener.open(local.home(), server);
         backups.start();
     }
@@ -138,6 +144,11 @@ public final class ClusterHost implements AutoCloseable {
      */
     public Node node() {
         return node;
+    }
+
+    /** Returns what users can order of failover. */
+    public FailoverService failovers() {
+        return new Failovers();
     }
 
     /** Returns whether the daemon must not exit for idleness. */

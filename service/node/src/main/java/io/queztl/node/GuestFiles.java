@@ -2,6 +2,7 @@ package io.queztl.node;
 
 import io.queztl.api.Node;
 import io.queztl.api.control.Operation;
+import io.queztl.api.request.GuestOutput;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.RuntimeFolder;
@@ -19,7 +20,9 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** Copies files between the host and guests, as tar archives through the guests' agents. */
@@ -99,6 +102,86 @@ public final class GuestFiles {
 
     private static String unpacking(String folder) {
         return "tar -x -f - -C " + ShellText.quoted(folder);
+    }
+
+    /** Checks that a guest has a regular file, or with {@code anyKind} anything, at a path. */
+    public void require(Remote source, boolean anyKind) throws IOException {
+        if (anyKind) {
+            String _ = packing(source);
+        }
+        if (run(
+                        source.vm(),
+                        (anyKind ? "test -e " : "test -f ") + ShellText.quoted(source.path()),
+                        null,
+                        OutputStream.nullOutputStream())
+                != 0) {
+            throw new CommandException(
+                    ErrorCode.NOT_FOUND,
+                    "VM '%s' has no %s '%s'."
+                            .formatted(
+                                    source.vm(),
+                                    anyKind ? "file or folder" : "regular file",
+                                    source.path()));
+        }
+    }
+
+    /** Writes the content of a guest's file. */
+    public void read(Remote source, OutputStream out) throws IOException {
+        perform("read", source, "cat < " + ShellText.quoted(source.path()), null, out);
+    }
+
+    /**
+     * Creates or overwrites a guest's file, which keeps its owner and mode.
+     *
+     * @param complete asked at the end of the content; if false, the file stays as it was
+     */
+    public void write(InputSource content, BooleanSupplier complete, Remote target)
+            throws IOException {
+        String names =
+                "file=%s part=%s; "
+                        .formatted(
+                                ShellText.quoted(target.path()),
+                                ShellText.quoted(
+                                        target.parent() + "/.queztl-" + UUID.randomUUID()));
+        String discard = "{ rm -f \"$part\"; exit 1; }";
+        OutputStream nothing = OutputStream.nullOutputStream();
+        perform(
+                "write",
+                target,
+                names + "(umask 77; cat > \"$part\") || " + discard,
+                content,
+                nothing);
+        perform(
+                "write",
+                target,
+                names
+                        + (complete.getAsBoolean()
+                                ? "if test -e \"$file\"; then cat \"$part\" > \"$file\" && rm \"$part\"; else chmod 644 \"$part\" && mv \"$part\" \"$file\"; fi || "
+                                : "echo the upload is incomplete >&2; ")
+                        + discard,
+                null,
+                nothing);
+    }
+
+    private void perform(
+            String verb, Remote file, String script, @Nullable InputSource in, OutputStream out)
+            throws IOException {
+        GuestOutput errors = new GuestOutput();
+        if (node.exec(file.vm(), Operation.Exec.script(script), in, out, errors) != 0) {
+            String reason =
+                    new String(errors.toByteArray(), StandardCharsets.UTF_8)
+                            .lines()
+                            .findFirst()
+                            .orElse("it has failed");
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "cannot %s '%s' in VM '%s': %s."
+                            .formatted(
+                                    verb,
+                                    file.path(),
+                                    file.vm(),
+                                    reason.substring(reason.lastIndexOf(':') + 1).strip()));
+        }
     }
 
     /** Writes a guest's file or folder as an archive, without checking its content. */

@@ -2,6 +2,7 @@ package io.queztl.node;
 
 import static io.queztl.base.CommandException.usage;
 
+import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.resource.VolumeInfo;
 import io.queztl.api.spec.Volume;
 import io.queztl.api.spec.VolumePaths;
@@ -10,11 +11,13 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.ByteText;
+import io.queztl.images.disk.ImageFormat;
 import io.queztl.linux.HostFolder;
 import io.queztl.linux.LinuxException;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.network.NetworkStore;
 import io.queztl.store.volume.VolumeStore;
+import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.NetConfig;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
@@ -44,7 +47,15 @@ public final class SpecResolver {
             requireNetwork(name);
             return NetConfig.named(text);
         }
-        return NetConfig.parse(text, () -> RuntimeFolder.of(home).path().resolve("switches"));
+        return NetConfig.parse(text, this::switches);
+    }
+
+    private Path switches() {
+        if (home.remote() != null) {
+            throw usage(
+                    "a switch cannot be named on a remote; use a network of 'queztl network create'.");
+        }
+        return RuntimeFolder.of(home).path().resolve("switches");
     }
 
     /**
@@ -53,7 +64,11 @@ public final class SpecResolver {
      * @throws CommandException if it does not
      */
     public void requireNetwork(String name) {
-        if (NetworkStore.of(home).find(name) == null) {
+        NetworkInfo found =
+                home.remote() == null
+                        ? NetworkStore.of(home).find(name)
+                        : Nodes.of(home).networks().find(name);
+        if (found == null) {
             throw usage(
                     "network '%s' does not exist; create it with 'queztl network create %s', or give --net one of %s."
                             .formatted(name, name, NetConfig.KINDS));
@@ -99,6 +114,23 @@ public final class SpecResolver {
                 : volume;
     }
 
+    /** Returns a disk volume as a disk that the guest does not mount, and may partition. */
+    public DiskConfig wholeDisk(String name) {
+        VolumeInfo volume = volume(name);
+        if (volume == null || volume.disk() == null) {
+            throw usage("there is no disk volume '%s'; create it first.".formatted(name));
+        }
+        boolean shared = volume.disk().shared();
+        return new DiskConfig(
+                shared ? volume.disk().location() : VolumePaths.disk(home, name).toString(),
+                shared ? ImageFormat.RBD : ImageFormat.RAW,
+                false,
+                "",
+                false,
+                false,
+                false);
+    }
+
     /** Translates the syntax of {@code --mount} into that of {@link #volumes}. */
     public String mount(String text) {
         return Volume.ofMount(text, name -> volume(name) != null);
@@ -118,6 +150,9 @@ public final class SpecResolver {
      * by the path that it would have here, and its VM is placed on its node.
      */
     private @Nullable VolumeInfo volume(String name) {
+        if (home.remote() != null) {
+            return VolumePaths.isName(name) ? Nodes.of(home).volumes().locate(name) : null;
+        }
         VolumeInfo here = VolumeStore.of(home).find(name);
         return here != null
                         || !VolumePaths.isName(name)
@@ -127,7 +162,15 @@ public final class SpecResolver {
                 : Nodes.of(home).volumes().locate(name);
     }
 
-    private static Path folder(String name) {
+    private Path folder(String name) {
+        if (home.remote() != null) {
+            if (!name.startsWith("/") || ByteText.hasBytes(name)) {
+                throw usage(
+                        "--volume: the remote has no volume '%s'; create it, or give the absolute path of a folder there."
+                                .formatted(name));
+            }
+            return Path.of(name);
+        }
         if (ByteText.hasBytes(name)) {
             try {
                 return HostFolder.pathOf(ByteText.bytes(name));

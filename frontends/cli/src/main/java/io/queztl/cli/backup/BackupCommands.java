@@ -75,7 +75,7 @@ public final class BackupCommands extends CommandGroup {
         @Option(
                 names = "--cluster",
                 description =
-                        "instead of a VM: the cluster's settings, node labels, networks and groups")
+                        "instead of a VM: the cluster's settings, node labels, networks, groups and tokens")
         private boolean cluster;
 
         Create(Home home, HostIo io) {

@@ -9,7 +9,7 @@ import io.queztl.base.process.Durations;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.CommandGroup;
 import io.queztl.cli.migration.DrainCommand;
-import io.queztl.node.DaemonClient;
+import io.queztl.node.Nodes;
 import io.queztl.runner.ExitStatus;
 import io.queztl.store.cluster.MemberFile;
 import java.io.ByteArrayOutputStream;
@@ -58,12 +58,12 @@ public final class ClusterCommands extends CommandGroup {
     }
 
     private static ClusterService service(Home home) {
-        return new DaemonClient(home).service(ClusterService.class);
+        return Nodes.service(home, ClusterService.class);
     }
 
     /** Returns the service of a member, and starts no daemon on another node. */
     static ClusterService ofMember(Home home) {
-        if (!MemberFile.exists(home)) {
+        if (!Nodes.mayBeMember(home)) {
             throw MemberFile.notAMember();
         }
         return service(home);

@@ -4,7 +4,7 @@ import io.queztl.api.cluster.FailoverService;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.EachName;
-import io.queztl.node.DaemonClient;
+import io.queztl.node.Nodes;
 import io.queztl.store.cluster.MemberFile;
 import java.io.IOException;
 import java.util.List;
@@ -40,10 +40,10 @@ final class FailoverCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        if (!MemberFile.exists(home)) {
+        if (!Nodes.mayBeMember(home)) {
             throw MemberFile.notAMember();
         }
-        FailoverService service = new DaemonClient(home).service(FailoverService.class);
+        FailoverService service = Nodes.service(home, FailoverService.class);
         return EachName.run(
                 io,
                 vms,

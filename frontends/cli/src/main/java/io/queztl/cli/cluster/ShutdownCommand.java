@@ -3,7 +3,7 @@ package io.queztl.cli.cluster;
 import io.queztl.api.cluster.FailoverService;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
-import io.queztl.node.DaemonClient;
+import io.queztl.node.Nodes;
 import io.queztl.runner.ExitStatus;
 import io.queztl.store.cluster.MemberFile;
 import java.util.concurrent.Callable;
@@ -32,10 +32,10 @@ final class ShutdownCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws InterruptedException {
-        if (!MemberFile.exists(home)) {
+        if (!Nodes.mayBeMember(home)) {
             throw MemberFile.notAMember();
         }
-        new DaemonClient(home).service(FailoverService.class).shutDown(undo, io.err()::println);
+        Nodes.service(home, FailoverService.class).shutDown(undo, io.err()::println);
         io.lines()
                 .println(
                         undo

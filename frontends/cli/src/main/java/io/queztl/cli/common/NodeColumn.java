@@ -1,7 +1,7 @@
 package io.queztl.cli.common;
 
 import io.queztl.base.files.Home;
-import io.queztl.store.cluster.MemberFile;
+import io.queztl.node.Nodes;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -19,7 +19,7 @@ public record NodeColumn(int width) {
         for (String node : nodes) {
             longest = Math.max(longest, node == null ? 0 : node.length());
         }
-        return new NodeColumn(MemberFile.exists(home) ? longest + 1 : 0);
+        return new NodeColumn(Nodes.mayBeMember(home) ? longest + 1 : 0);
     }
 
     /** Returns the cell of the first row. */

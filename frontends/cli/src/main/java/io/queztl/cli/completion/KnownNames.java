@@ -52,7 +52,9 @@ public final class KnownNames implements Completer.Names {
     }
 
     private Stream<String> lookUp(Completer.Kind kind) throws IOException, InterruptedException {
-        boolean cluster = MemberFile.exists(home) && new DaemonClient(home).isRunning();
+        boolean cluster =
+                home.remote() != null
+                        || MemberFile.exists(home) && new DaemonClient(home).isRunning();
         Node node = cluster ? Nodes.of(home) : new LocalNode(home);
         return switch (kind) {
             case VM -> node.list(true).stream().map(VmInfo::name);

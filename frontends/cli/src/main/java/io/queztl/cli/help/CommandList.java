@@ -49,6 +49,10 @@ public final class CommandList {
               df        show the disk space that Queztl uses
               inspect   show the details of a VM
               events    show VM events as they happen
+            Remote access:
+              remote    add another host, for 'queztl --remote NAME COMMAND'
+              token     create and revoke tokens with roles
+              audit     show who changed what, and what was refused
             Images, kernels, networks, volumes, the daemon:
               image     pull and list OCI images; create, convert and check disks
               distro    list and download the distributions of 'run --distro'

@@ -9,7 +9,7 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.base.process.HostIo;
-import io.queztl.node.LocalNode;
+import io.queztl.node.Nodes;
 import io.queztl.runner.ExitStatus;
 import java.io.IOException;
 import java.util.TreeMap;
@@ -53,7 +53,7 @@ public final class DrainCommand implements Callable<Integer> {
             throw CommandException.usage("--undo takes only the node's name.");
         }
         MigrationOptions options = transfer.options(false);
-        MigrationService service = new LocalNode(home).migrations();
+        MigrationService service = Nodes.direct(home).migrations();
         if (undo) {
             service.undrain(node);
             io.lines().println(node);

@@ -8,7 +8,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.base.process.HostIo;
-import io.queztl.node.LocalNode;
+import io.queztl.node.Nodes;
 import io.queztl.runner.ExitStatus;
 import java.io.IOException;
 import java.util.Objects;
@@ -76,7 +76,7 @@ public final class MigrateCommand implements Callable<Integer> {
             throw CommandException.usage("--cancel takes only the VM's name and --force.");
         }
         MigrationOptions options = transfer.options(check);
-        MigrationService service = new LocalNode(home).migrations();
+        MigrationService service = Nodes.direct(home).migrations();
         if (!cancel) {
             return migrate(service, options);
         }

@@ -45,7 +45,7 @@ public final class VolumeCommands extends CommandGroup {
     public static CommandLine line(HostIo io, Home home) {
         Node node = Nodes.of(home);
         return new CommandLine(new VolumeCommands())
-                .addSubcommand(new Create(io, node, new LocalNode(home)))
+                .addSubcommand(new Create(io, node, home))
                 .addSubcommand(new Ls(io, node))
                 .addSubcommand(new Inspect(io, node))
                 .addSubcommand(new Resize(io, node))
@@ -91,10 +91,10 @@ public final class VolumeCommands extends CommandGroup {
                         "in a cluster: create it on this node, even if another has a volume of that name")
         private boolean local;
 
-        private final Node here;
+        private final Home home;
 
-        Create(HostIo io, Node node, Node here) {
-            this.here = here;
+        Create(HostIo io, Node node, Home home) {
+            this.home = home;
             this.io = io;
             this.node = node;
         }
@@ -106,7 +106,10 @@ public final class VolumeCommands extends CommandGroup {
             }
             long bytes =
                     size == null ? VolumeInfo.Disk.DEFAULT_BYTES : VolumeInfo.Disk.parseSize(size);
-            VolumeService volumes = (local ? here : node).volumes();
+            if (local && home.remote() != null) {
+                throw CommandException.usage("--local does not work on a remote; leave it out.");
+            }
+            VolumeService volumes = (local ? new LocalNode(home) : node).volumes();
             VolumeInfo volume =
                     disk ? volumes.createDisk(name, labels, bytes) : volumes.create(name, labels);
             if (volume.node() != null) {

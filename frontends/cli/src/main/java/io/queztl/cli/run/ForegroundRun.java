@@ -2,6 +2,7 @@ package io.queztl.cli.run;
 
 import io.queztl.api.RestoreOptions;
 import io.queztl.api.VmDefinition;
+import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.Progress;
@@ -56,5 +57,13 @@ public final class ForegroundRun {
                         home, vm.spec(), io, notice == null ? listener : notice.listener(listener))
                 .healthCheck(vm.effectiveHealth())
                 .run(ending -> RunEnd.status(ending, io));
+    }
+
+    /** Refuses a foreground VM on a remote, since this process would be its runner. */
+    static void requireLocal(Home home) {
+        if (home.remote() != null) {
+            throw CommandException.usage(
+                    "a VM on a remote runs in the background; add -d, and then use 'queztl shell' or 'queztl logs'.");
+        }
     }
 }

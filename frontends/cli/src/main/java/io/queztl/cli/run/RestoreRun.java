@@ -17,6 +17,7 @@ public record RestoreRun(String snapshot, RestoreOptions options, boolean detach
     /** Starts the VM, and returns the exit status. */
     public int run(Home home, HostIo io) throws IOException, InterruptedException {
         if (!detached) {
+            ForegroundRun.requireLocal(home);
             return ForegroundRun.run(home, VmDefinition.of(foregroundSpec(home)), io, true);
         }
         io.lines()

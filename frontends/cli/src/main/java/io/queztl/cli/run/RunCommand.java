@@ -317,6 +317,7 @@ public final class RunCommand implements Callable<Integer> {
             }
             return ExitStatus.OK;
         }
+        ForegroundRun.requireLocal(home);
         return ForegroundRun.run(home, vm, io, guestOptions.quiet());
     }
 

@@ -33,6 +33,9 @@ final class ScreenNotice {
         for (DisplayConfig display : spec.devices(DisplayConfig.class)) {
             if (display.viewer() != DisplayConfig.Viewer.NONE) {
                 boolean web = display.viewer() == DisplayConfig.Viewer.WEB;
+                if (web && home.remote() != null) {
+                    return null; // the screen is in the web console of that host
+                }
                 return new ScreenNotice(home, io, web ? ScreenAddress.console(home) : null);
             }
         }

@@ -6,10 +6,12 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.SnapshotFolder;
 import io.queztl.cli.common.WholeFile;
+import io.queztl.node.remote.RemoteClient;
 import io.queztl.runner.ExitStatus;
 import io.queztl.store.snapshot.SnapshotArchive;
 import io.queztl.vmm.config.FileFailure;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -48,12 +50,12 @@ final class SnapshotExportCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Path folder = SnapshotFolder.of(home, name);
+
         try {
             if (file.equals("-")) {
-                SnapshotArchive.write(folder, io.out());
+                export(io.out());
             } else {
-                WholeFile.write(Path.of(file), part -> write(folder, part));
+                WholeFile.write(Path.of(file), this::write);
             }
         } catch (FileAlreadyExistsException e) {
             throw new CommandException(
@@ -70,11 +72,21 @@ final class SnapshotExportCommand implements Callable<Integer> {
         return ExitStatus.OK;
     }
 
-    private static void write(Path folder, Path part) throws IOException {
+    private void export(OutputStream out) throws IOException {
+        if (home.remote() == null) {
+            SnapshotArchive.write(SnapshotFolder.of(home, name), out);
+        } else {
+            RemoteClient.of(home).exportSnapshot(name, out);
+        }
+    }
+
+    private void write(Path part) throws IOException {
         // The archive holds the guest's secrets.
         Files.createFile(
                 part,
                 PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
-        SnapshotArchive.write(folder, Files.newOutputStream(part, StandardOpenOption.WRITE));
+        try (OutputStream out = Files.newOutputStream(part, StandardOpenOption.WRITE)) {
+            export(out);
+        }
     }
 }

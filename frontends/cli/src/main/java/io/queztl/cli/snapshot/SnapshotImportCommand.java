@@ -1,25 +1,14 @@
 package io.queztl.cli.snapshot;
 
-import io.queztl.api.needs.Action;
-import io.queztl.api.needs.HostFacts;
-import io.queztl.api.needs.Need;
-import io.queztl.api.needs.Policy;
-import io.queztl.api.needs.VmNeeds;
-import io.queztl.api.spec.VmSpec;
-import io.queztl.base.CommandException;
-import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
+import io.queztl.node.remote.RemoteClient;
 import io.queztl.runner.ExitStatus;
-import io.queztl.store.snapshot.SnapshotArchive;
-import io.queztl.store.snapshot.SnapshotManifest;
-import io.queztl.store.snapshot.SnapshotStore;
+import io.queztl.store.snapshot.SnapshotImport;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -35,8 +24,6 @@ import picocli.CommandLine.Parameters;
         },
         mixinStandardHelpOptions = true)
 final class SnapshotImportCommand implements Callable<Integer> {
-    /** Allows for the firmware's ROM, which follows the RAM, and for the lists of changed pages. */
-    private static final long MAX_ROM = 32 << 20;
 
     private final Home home;
     private final HostIo io;
@@ -64,76 +51,22 @@ final class SnapshotImportCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        if (name != null) {
-            SnapshotStore.checkName(name);
+        SnapshotImport importer = new SnapshotImport(home, file, name, hostAccess);
+        try (InputStream in = open(importer)) {
+            io.lines()
+                    .println(
+                            home.remote() == null
+                                    ? importer.read(in, _ -> {})
+                                    : RemoteClient.of(home).importSnapshot(in, name, hostAccess));
         }
-        SnapshotStore store = SnapshotStore.of(home);
-        store.withTemporary(
-                name == null ? "import" : name,
-                folder -> {
-                    unpack(folder);
-                    check(folder);
-                    SnapshotManifest.setTrusted(folder, hostAccess, home);
-                    String given = place(store, folder);
-                    io.lines().println(given);
-                });
         return ExitStatus.OK;
     }
 
-    private void unpack(Path folder) {
-        try (InputStream in = file.equals("-") ? io.in() : Files.newInputStream(Path.of(file))) {
-            SnapshotArchive.read(
-                    in, folder, SnapshotManifest.MAX_BYTES, each -> limit(folder, each));
+    private InputStream open(SnapshotImport importer) {
+        try {
+            return file.equals("-") ? io.in() : Files.newInputStream(Path.of(file));
         } catch (IOException e) {
-            throw refused(String.valueOf(e.getMessage()));
+            throw importer.refused(String.valueOf(e.getMessage()));
         }
-    }
-
-    private long limit(Path folder, String file) {
-        return switch (file) {
-            case "state", "power-on" -> 256 << 20;
-            // A disk can have any size; the reader checks the free space.
-            default ->
-                    file.contains("memory")
-                            ? SnapshotManifest.read(folder, home).spec().memoryBytes() + MAX_ROM
-                            : Long.MAX_VALUE;
-        };
-    }
-
-    private void check(Path folder) {
-        List<String> faults = SnapshotManifest.faults(folder, home);
-        if (!faults.isEmpty()) {
-            throw new CommandException(ErrorCode.BAD_IMAGE, faults.getFirst());
-        }
-        VmSpec spec = SnapshotManifest.read(folder, home).spec();
-        if (!hostAccess
-                && VmNeeds.of(spec, HostFacts.NONE).against(Action.IMPORT) instanceof Need need) {
-            throw refused(
-                    "its VM would get %s on this host; %s"
-                            .formatted(need.what(), Policy.remedy(need.kind(), Action.IMPORT)));
-        }
-    }
-
-    private String place(SnapshotStore store, Path folder)
-            throws IOException, InterruptedException {
-        String vm = SnapshotManifest.read(folder, home).vm();
-        for (int number = 1; ; number++) {
-            String candidate = name == null ? vm + "-" + number : name;
-            try {
-                store.<IOException>make(candidate, target -> Files.move(folder, target));
-                return candidate;
-            } catch (FileAlreadyExistsException e) {
-                if (name != null) {
-                    throw refused(
-                            "snapshot '%s' already exists; choose another name"
-                                    .formatted(candidate));
-                }
-            }
-        }
-    }
-
-    private CommandException refused(String reason) {
-        return new CommandException(
-                ErrorCode.BAD_IMAGE, "cannot import %s: %s.".formatted(file, reason));
     }
 }

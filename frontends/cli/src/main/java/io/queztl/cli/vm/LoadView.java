@@ -8,7 +8,7 @@ import io.queztl.cli.common.Table;
 import io.queztl.node.LoadSampler;
 import io.queztl.node.LoadSampler.Load;
 import io.queztl.node.LoadSampler.Traffic;
-import io.queztl.store.cluster.MemberFile;
+import io.queztl.node.Nodes;
 import io.queztl.vmm.config.MemorySize;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -81,7 +81,7 @@ final class LoadView {
                 new Table()
                         .left("NAME", 20)
                         .left("NODE", 0)
-                        .onlyIf(MemberFile.exists(home))
+                        .onlyIf(Nodes.mayBeMember(home))
                         .right("PID", 8)
                         .right("CPU", 8)
                         .right("RESIDENT", 10)

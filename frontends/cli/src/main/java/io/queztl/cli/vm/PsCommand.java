@@ -8,7 +8,7 @@ import io.queztl.base.json.RecordJson;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.ListOptions;
 import io.queztl.cli.common.Table;
-import io.queztl.store.cluster.MemberFile;
+import io.queztl.node.Nodes;
 import io.queztl.vmm.config.MemorySize;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -72,7 +72,7 @@ final class PsCommand extends NodeCommand {
                 new Table()
                         .left("NAME", 20)
                         .left("NODE", 0)
-                        .onlyIf(MemberFile.exists(home))
+                        .onlyIf(Nodes.mayBeMember(home))
                         .right("PID", 8)
                         .left("STATE", 8)
                         .right("CPUS", 5)

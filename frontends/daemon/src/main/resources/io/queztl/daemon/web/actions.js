@@ -1,5 +1,6 @@
 // What can be done with a VM; `actionButton` describes the form of an action.
-import {send, task, vmPath} from './api.js';
+import {isAdmin, send, task, vmPath} from './api.js';
+import {backUp} from './backups.js';
 import {field, form, hint, input, select} from './form.js';
 import {migrateDialog} from './migration.js';
 import {notify, stopped, vmAddress, withProgress} from './page.js';
@@ -60,7 +61,8 @@ export const ACTIONS = {
   resume: {title: 'Resume', applies: (vm) => vm.state === 'paused', run: post('resume')},
   snapshot: {title: 'Snapshot', applies: running, run: snapshot},
   fork: {title: 'Fork', applies: running, run: fork},
-  migrate: {title: 'Migrate', applies: (vm) => vm.node && settled(vm), run: migrateDialog},
+  backUp: {title: 'Back up', applies: (vm) => isAdmin() && settled(vm), run: backUp},
+  migrate: {title: 'Migrate', applies: (vm) => vm.node && settled(vm) && !(vm.pid && vm.spec?.nodes?.transport), run: migrateDialog},
   edit: {title: 'Edit', applies: (vm) => settled(vm) && vm.state !== 'damaged', run: edit},
   forceStop: {title: 'Force stop', applies: (vm) => vm.pid || vm.state === 'starting', run: slow('Stopping', 'stop?timeout=0'),
     warning: 'Data that a guest has not yet written to its disk is lost.'},

@@ -5,13 +5,35 @@ const OTHER_TABS_MILLIS = 500;
 const tabs = new BroadcastChannel(TOKEN);
 let received = () => {};
 tabs.onmessage = ({data}) => {
-  if (data === null && known()) {
+  if (data === false) {
+    forget();
+  } else if (data === null && known()) {
     tabs.postMessage(sessionStorage.getItem(TOKEN));
   } else if (data !== null && !known()) {
     sessionStorage.setItem(TOKEN, data);
     received();
   }
 };
+
+function forget() {
+  sessionStorage.removeItem(TOKEN);
+  window.dispatchEvent(new Event('hashchange'));
+}
+
+/** Makes all tabs forget the token. */
+export function signOut() {
+  tabs.postMessage(false);
+  forget();
+}
+
+/** Takes a token that the user has typed, if the daemon accepts it. */
+export async function signIn(token) {
+  await request('/v1/whoami', {headers: {Authorization: `Bearer ${encodeURIComponent(token)}`}});
+  sessionStorage.setItem(TOKEN, token);
+}
+
+/** Whether the token is an admin's. The daemon decides; this only hides what it would refuse. */
+export const isAdmin = () => document.body.dataset.role === 'admin';
 
 /** Takes the token from the address, or else from another tab. */
 export async function findToken() {
@@ -43,6 +65,9 @@ async function request(path, options = {headers: headers()}) {
   });
   if (!response.ok) {
     const {status} = response;
+    if (status === 401 && known() && options.headers.Authorization === headers().Authorization) {
+      signOut(); // it has expired, or was revoked
+    }
     const problem = await response.json().catch(() => ({detail: `the daemon responded with status ${status}`}));
     throw Object.assign(new Error(problem.detail), {status});
   }
@@ -73,8 +98,8 @@ const POLL_MILLIS = 200;
  * Runs a task to its end, and passes its progress line and the task to the callback.
  * With `seconds` 0 it does so five times a second.
  */
-export async function task(path, body, progress, seconds = 1) {
-  let now = await send('POST', `${path}${path.includes('?') ? '&' : '?'}wait=${seconds}`, body);
+export async function task(path, body, progress, seconds = 1, method = 'POST') {
+  let now = await send(method, `${path}${path.includes('?') ? '&' : '?'}wait=${seconds}`, body);
   while (now.state === 'running') {
     progress(now.progress, now);
     if (seconds === 0) {

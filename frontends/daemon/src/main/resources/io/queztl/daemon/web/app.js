@@ -1,5 +1,8 @@
 // Routes the URL fragment to a page, and keeps the page up to date.
-import {send, findToken, follow, known} from './api.js';
+import {send, findToken, follow, known, signIn, signOut} from './api.js';
+import {audit} from './audit.js';
+import {backups} from './backups.js';
+import {field, form, input} from './form.js';
 import {groups} from './groups.js';
 import {host} from './host.js';
 import {images} from './images.js';
@@ -7,8 +10,9 @@ import {machine} from './machine.js';
 import {machines} from './machines.js';
 import {networks} from './networks.js';
 import {nodes} from './nodes.js';
-import {changed, h} from './page.js';
+import {button, changed, h} from './page.js';
 import {snapshots} from './snapshots.js';
+import {tokens} from './tokens.js';
 import {volumes} from './volumes.js';
 
 const main = document.getElementById('main');
@@ -23,11 +27,17 @@ const PAGES = [
   [/^#\/nodes$/, nodes],
   [/^#\/images$/, images],
   [/^#\/snapshots$/, snapshots],
+  [/^#\/backups$/, backups],
+  [/^#\/tokens$/, tokens],
+  [/^#\/audit$/, audit],
   [/^/, machines],
 ];
 let leave = () => {};
 
 let listening = false;
+
+const askForToken = () => form('Sign in', 'Sign in', ({token}) => signIn(token).then(show),
+  field('Token', input('token', {type: 'password', required: true}), true));
 
 async function show() {
   await findToken();
@@ -39,8 +49,11 @@ async function show() {
   const current = links.find((link) => link.hash === location.hash) ?? links[0];
   links.forEach((link) => { link.ariaCurrent = link === current ? 'page' : null; });
   if (!known()) {
+    delete document.body.dataset.role;
+    document.getElementById('caller').textContent = '';
     main.replaceChildren(h('div', {class: 'card empty'},
-      h('h1', {}, 'No token'), h('p', {}, 'Open the address that ', h('code', {}, 'queztl web'), ' prints.')));
+      h('h1', {}, 'No token'), h('p', {}, 'Open the address that ', h('code', {}, 'queztl web'), ' prints, or sign in with a valid token.'),
+      button('Sign in', askForToken, 'main')));
     return;
   }
   if (!listening) {
@@ -49,6 +62,9 @@ async function show() {
   }
   const [pattern, page] = PAGES.find(([each]) => each.test(location.hash));
   try {
+    const caller = await send('GET', '/v1/whoami');
+    document.body.dataset.role = caller.role;
+    document.getElementById('caller').textContent = `${caller.name}, ${caller.role}`;
     const made = await page(...location.hash.match(pattern).slice(1), gone.signal);
     if (!gone.signal.aborted) {
       main.replaceChildren(...[made].flat());
@@ -71,7 +87,7 @@ async function listen() {
   let stream = null;
   document.addEventListener('visibilitychange', () => (document.hidden ? stream?.abort() : changed()));
   for (;;) {
-    if (!document.hidden) {
+    if (!document.hidden && known()) {
       stream = new AbortController();
       try {
         document.getElementById('version').textContent = (await send('GET', '/v1/version')).version;
@@ -85,6 +101,7 @@ async function listen() {
   }
 }
 
+document.getElementById('leave').addEventListener('click', signOut);
 menu.addEventListener('click', () => { menu.ariaExpanded = menu.ariaExpanded !== 'true'; });
 document.getElementById('pages').addEventListener('click', () => { menu.ariaExpanded = false; });
 

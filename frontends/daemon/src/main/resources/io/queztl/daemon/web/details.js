@@ -32,6 +32,8 @@ const general = (vm) => card('General', [
   ['CPUs', upTo(vm.cpus ?? vm.spec?.cpus, vm.spec?.maximum?.cpus, String)],
   ['Memory', upTo(vm.memoryBytes ?? vm.spec?.memoryBytes, vm.spec?.maximum?.memoryBytes, bytes)],
   ['Accelerator', vm.accelerator && h('span', {title: vm.acceleratorReason}, vm.accelerator)],
+  ['GPU', devices(vm, 'gpu')[0]?.backend],
+  ['Nodes', vm.spec?.nodes?.transport && `${vm.spec.nodes.count}, by ${vm.spec.nodes.transport}`],
   ['Health', vm.health],
   ['Restart policy', vm.restart],
   ['Placement', vm.scheduling],

@@ -40,6 +40,9 @@ public record BackupPlace(String location, Map<String, String> variables) {
      * Reads what a user has typed, with this process's working directory and a Home's variables.
      */
     public static BackupPlace parse(String text, Home home) {
+        if (home.remote() != null) {
+            return new BackupPlace(text, Map.of()); // this host's paths and credentials stay here
+        }
         if (!text.startsWith(RESTIC)) {
             return new BackupPlace(absolute(text), Map.of());
         }

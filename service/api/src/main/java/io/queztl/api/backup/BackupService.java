@@ -18,7 +18,7 @@ public interface BackupService {
     BackupInfo create(String vm, BackupPlace place, boolean full, Consumer<String> progress)
             throws InterruptedException;
 
-    /** Backs up the cluster's settings, node labels, networks and groups. */
+    /** Backs up the cluster's settings, node labels, networks, groups and tokens. */
     BackupInfo createOfCluster(BackupPlace place) throws InterruptedException;
 
     /**

@@ -49,9 +49,9 @@ final class NeedFinder {
         this.host = host;
     }
 
-    /** Returns all needs. */
-    List<Need> all() {
-        for (DeviceConfig device : spec.devices()) {
+    /** Returns all needs, counting only the given devices. */
+    List<Need> all(List<DeviceConfig> devices) {
+        for (DeviceConfig device : devices) {
             addDevice(device);
         }
         addGuest(spec.guest());

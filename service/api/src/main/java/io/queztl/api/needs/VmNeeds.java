@@ -3,6 +3,7 @@ package io.queztl.api.needs;
 import io.queztl.api.spec.AcceleratorChoice;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
+import io.queztl.vmm.config.DeviceConfig;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -15,7 +16,12 @@ public record VmNeeds(List<Need> all) {
 
     /** Finds the needs of a VM. */
     public static VmNeeds of(VmSpec spec, HostFacts host) {
-        return new VmNeeds(new NeedFinder(spec, host).all());
+        return new VmNeeds(new NeedFinder(spec, host).all(spec.devices()));
+    }
+
+    /** Finds the needs that a VM would have with other devices. */
+    public static VmNeeds of(VmSpec spec, List<DeviceConfig> devices) {
+        return new VmNeeds(new NeedFinder(spec, HostFacts.NONE).all(devices));
     }
 
     /** Returns the first need that keeps a VM from KVM, or null; cheaper than {@link #of}. */

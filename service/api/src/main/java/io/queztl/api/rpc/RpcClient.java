@@ -86,11 +86,11 @@ public final class RpcClient implements Closeable {
                     if (method.getDeclaringClass() == Object.class) {
                         return method.invoke(this, arguments);
                     }
-                    if (method.isDefault()) {
-                        return InvocationHandler.invokeDefault(proxy, method, arguments);
-                    }
                     if (RpcJson.isService(method.getReturnType())) {
                         return proxy(method.getReturnType(), timeout);
+                    }
+                    if (method.isDefault()) {
+                        return InvocationHandler.invokeDefault(proxy, method, arguments);
                     }
                     return call(service, method, arguments, timeout);
                 };

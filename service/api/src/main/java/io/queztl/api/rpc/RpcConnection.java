@@ -48,7 +48,7 @@ public final class RpcConnection implements Closeable {
     private final Closeable transport;
     private final ReentrantLock sending = new ReentrantLock();
 
-    private RpcConnection(InputStream in, OutputStream out, Closeable transport) {
+    RpcConnection(InputStream in, OutputStream out, Closeable transport) {
         this.in = new DataInputStream(new BufferedInputStream(in));
         this.out = out;
         this.transport = transport;

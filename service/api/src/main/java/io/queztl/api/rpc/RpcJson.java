@@ -105,7 +105,7 @@ public final class RpcJson {
      * Returns whether a result of this type is a further service, such as that of {@link
      * Node#snapshots}.
      */
-    static boolean isService(Class<?> type) {
+    public static boolean isService(Class<?> type) {
         return type.isInterface()
                 && !type.isSealed()
                 && type != VmStream.class

@@ -27,6 +27,7 @@ public final class RpcServer {
     private static final int MAX_UNTRUSTED_BYTES = 1 << 16;
 
     private final RecordJson json;
+    private final int maxBytes;
     private final Map<String, Service> services = new ConcurrentHashMap<>();
 
     /**
@@ -38,6 +39,12 @@ public final class RpcServer {
 
     /** Creates a server without services. */
     public RpcServer(Home home) {
+        this(home, RpcConnection.MAX_BYTES);
+    }
+
+    /** Creates a server that takes no frame of more than {@code maxBytes}. */
+    public RpcServer(Home home, int maxBytes) {
+        this.maxBytes = maxBytes;
         json = RpcJson.of(home);
     }
 
@@ -84,10 +91,7 @@ public final class RpcServer {
         try (connection) {
             while (true) {
                 ExecFrames.Frame frame =
-                        connection.read(
-                                trusted.getAsBoolean()
-                                        ? RpcConnection.MAX_BYTES
-                                        : MAX_UNTRUSTED_BYTES);
+                        connection.read(trusted.getAsBoolean() ? maxBytes : MAX_UNTRUSTED_BYTES);
                 if (frame.kind() == RpcConnection.PING) {
                     connection.send(RpcConnection.PING);
                 } else if (frame.kind() == RpcConnection.CALL) {

@@ -8,6 +8,7 @@ import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.json.FormatVersion;
 import io.queztl.base.json.RecordJson;
+import io.queztl.vmm.config.VmException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.reflect.InvocationTargetException;
@@ -109,7 +110,9 @@ final class ServerCall {
 
     private static Method method(Class<?> service, String name) {
         for (Method method : service.getMethods()) {
-            if (method.getName().equals(name) && Modifier.isAbstract(method.getModifiers())) {
+            if (method.getName().equals(name)
+                    && Modifier.isAbstract(method.getModifiers())
+                    && !RpcJson.isService(method.getReturnType())) {
                 return method;
             }
         }
@@ -211,6 +214,10 @@ final class ServerCall {
         ErrorCode code =
                 switch (failure) {
                     case CommandException e -> e.code();
+                    case VmException e ->
+                            e.code() == VmException.Code.HOST
+                                    ? ErrorCode.HOST_FAILURE
+                                    : ErrorCode.INVALID_ARGUMENT;
                     case RecordJson.ShapeException _ -> ErrorCode.INVALID_ARGUMENT;
                     case IOException _, UncheckedIOException _ -> ErrorCode.HOST_FAILURE;
                     case InterruptedException _ -> ErrorCode.UNAVAILABLE;
@@ -221,7 +228,7 @@ final class ServerCall {
             thread.getUncaughtExceptionHandler().uncaughtException(thread, failure);
         }
         String message =
-                failure instanceof CommandException
+                failure instanceof CommandException || failure instanceof VmException
                         ? String.valueOf(failure.getMessage())
                         : "the daemon failed: %s.".formatted(failure);
         answered = true;

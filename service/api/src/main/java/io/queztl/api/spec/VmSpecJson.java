@@ -5,12 +5,15 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.RecordJson;
+import io.queztl.base.json.RecordSchemas;
 import io.queztl.devices.net.MacAddress;
 import io.queztl.devices.net.user.UserNetworkOptions;
+import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.DisplayConfig;
 import io.queztl.vmm.config.FileFailure;
 import io.queztl.vmm.config.GpuConfig;
 import io.queztl.vmm.config.Limits;
+import io.queztl.vmm.config.ShareConfig;
 import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.config.VmException;
 import java.io.IOException;
@@ -20,6 +23,7 @@ import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -96,6 +100,26 @@ public final class VmSpecJson {
     private static final RecordJson JSON = new RecordJson(TEXTS, DEFAULTS, true);
 
     private VmSpecJson() {}
+
+    /**
+     * Returns the JSON Schemas of a description and its parts, by name.
+     *
+     * @param more the schemas of further optional members
+     */
+    public static Map<String, Object> schemas(String name, Map<String, ?> more) {
+        RecordSchemas schemas = new RecordSchemas(JSON, "Spec");
+        Map<String, Object> members = new LinkedHashMap<>(more);
+        members.put(VERSION_NAME, Map.of("type", "integer", "enum", List.of(VERSION)));
+        schemas.define(name, VmSpec.class, members, required -> required.add(VERSION_NAME));
+        for (Class<?> device : List.of(DiskConfig.class, ShareConfig.class)) {
+            schemas.define(
+                    schemas.name(device),
+                    device,
+                    Map.of("volume", Map.of("type", "string")),
+                    required -> required.removeAll(List.of("location", "folder")));
+        }
+        return schemas.all();
+    }
 
     /**
      * Returns the text: one line of ASCII, so that bytes of the host that are not UTF-8 survive.

@@ -43,7 +43,7 @@ public final class RecordJson {
     /** For records of plain values only; ignores unknown fields. */
     public static final RecordJson PLAIN = new RecordJson(Map.of(), Map.of(), false);
 
-    private static final String KIND = "kind";
+    static final String KIND = "kind";
 
     private final Map<Class<?>, Text<?>> texts;
     private final Map<String, ?> defaults;
@@ -101,6 +101,21 @@ public final class RecordJson {
         this.strict = strict;
     }
 
+    /** Returns whether values of a type are strings. */
+    boolean isText(Class<?> type) {
+        return type == String.class || texts.containsKey(type);
+    }
+
+    /** Returns whether an object without this field is refused. */
+    boolean isRequired(RecordComponent component) {
+        try {
+            Object _ = defaultValue(component.getDeclaringRecord(), component, "");
+            return false;
+        } catch (ShapeException e) {
+            return true;
+        }
+    }
+
     // ---- writing
 
     /** Returns the record's fields in order, omitting null values. */
@@ -123,7 +138,7 @@ public final class RecordJson {
         return members;
     }
 
-    private static boolean isMap(RecordComponent... components) {
+    static boolean isMap(RecordComponent... components) {
         return components.length == 1 && components[0].getType() == Map.class;
     }
 
@@ -188,7 +203,7 @@ public final class RecordJson {
         return type instanceof ParameterizedType generic ? generic.getRawType() : type;
     }
 
-    private static String kind(Class<?> type) {
+    static String kind(Class<?> type) {
         String name = type.getSimpleName().replaceFirst("(?<=.)(Config|Link)$", "");
         return name.substring(0, 1).toLowerCase(Locale.ROOT) + name.substring(1);
     }
@@ -432,7 +447,7 @@ public final class RecordJson {
         }
     }
 
-    private static Type argument(Type type, int index) {
+    static Type argument(Type type, int index) {
         return ((ParameterizedType) type).getActualTypeArguments()[index];
     }
 }

@@ -26,7 +26,7 @@ public final class Identity {
     /** A certificate is also valid this long before it was issued, because clocks differ. */
     static final Duration LIFETIME = Duration.ofDays(30);
 
-    private static final Instant NEVER = Instant.parse("9999-12-31T23:59:59Z");
+    static final Instant NEVER = Instant.parse("9999-12-31T23:59:59Z");
 
     private final KeyPair key;
     private final String fingerprint;
@@ -131,7 +131,7 @@ public final class Identity {
         return credentials;
     }
 
-    private static KeyPair newKey() {
+    static KeyPair newKey() {
         try {
             KeyPairGenerator generator = KeyPairGenerator.getInstance("EC");
             generator.initialize(new ECGenParameterSpec("secp256r1"));

@@ -10,20 +10,28 @@ import java.util.function.Predicate;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.X509ExtendedTrustManager;
 
-/**
- * Accepts a current certificate that a trusted {@link Identity} has signed. Host names play no
- * part.
- */
+/** Trusts a peer by its certificates alone. Host names play no part. */
 final class PinningTrustManager extends X509ExtendedTrustManager {
-    private final Predicate<String> trusted;
-    private final InstantSource clock;
+    private final Pin pin;
 
-    PinningTrustManager(Predicate<String> trusted, InstantSource clock) {
-        this.trusted = trusted;
-        this.clock = clock;
+    /** Refuses the certificates of a peer that is not trusted. */
+    @FunctionalInterface
+    interface Pin {
+        void check(X509Certificate[] chain) throws CertificateException;
     }
 
-    private void check(X509Certificate[] chain) throws CertificateException {
+    PinningTrustManager(Pin pin) {
+        this.pin = pin;
+    }
+
+    /** Accepts a current certificate that a trusted {@link Identity} has signed. */
+    PinningTrustManager(Predicate<String> trusted, InstantSource clock) {
+        this(chain -> check(chain, trusted, clock));
+    }
+
+    private static void check(
+            X509Certificate[] chain, Predicate<String> trusted, InstantSource clock)
+            throws CertificateException {
         if (chain.length != 2 || !trusted.test(Identity.fingerprint(chain[1].getPublicKey()))) {
             throw new CertificateException("the peer's certificate is not trusted");
         }
@@ -43,37 +51,37 @@ final class PinningTrustManager extends X509ExtendedTrustManager {
     @Override
     public void checkClientTrusted(X509Certificate[] chain, String authType)
             throws CertificateException {
-        check(chain);
+        pin.check(chain);
     }
 
     @Override
     public void checkClientTrusted(X509Certificate[] chain, String authType, Socket socket)
             throws CertificateException {
-        check(chain);
+        pin.check(chain);
     }
 
     @Override
     public void checkClientTrusted(X509Certificate[] chain, String authType, SSLEngine engine)
             throws CertificateException {
-        check(chain);
+        pin.check(chain);
     }
 
     @Override
     public void checkServerTrusted(X509Certificate[] chain, String authType)
             throws CertificateException {
-        check(chain);
+        pin.check(chain);
     }
 
     @Override
     public void checkServerTrusted(X509Certificate[] chain, String authType, Socket socket)
             throws CertificateException {
-        check(chain);
+        pin.check(chain);
     }
 
     @Override
     public void checkServerTrusted(X509Certificate[] chain, String authType, SSLEngine engine)
             throws CertificateException {
-        check(chain);
+        pin.check(chain);
     }
 
     @Override

@@ -2,6 +2,7 @@ package io.queztl.cluster.backup;
 
 import io.queztl.api.Node;
 import io.queztl.api.VmInfo;
+import io.queztl.api.access.TokenInfo;
 import io.queztl.api.backup.BackupInfo;
 import io.queztl.api.backup.BackupPlace;
 import io.queztl.api.backup.BackupSchedule;
@@ -17,6 +18,8 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.Checkpoints;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
+import io.queztl.cluster.state.ClusterStore;
+import io.queztl.cluster.state.TokenChange;
 import io.queztl.node.LocalNode;
 import io.queztl.node.VmRegistry;
 import io.queztl.store.backup.BackupWriter;
@@ -33,6 +36,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -247,7 +251,10 @@ public final class Backups implements BackupService, AutoCloseable {
             throw CommandException.usage(
                     "the backup of a cluster has no VM to name; leave --name out.");
         }
-        Membership _ = member();
+        ClusterStore store = member().cluster().store();
+        for (Map.Entry<String, TokenInfo> token : configuration.tokens().entrySet()) {
+            store.commit(new TokenChange.AdoptClientToken(token.getKey(), token.getValue()));
+        }
         List<String> failures = configuration.apply(node, progress);
         if (!failures.isEmpty()) {
             throw new CommandException(

@@ -2,6 +2,7 @@ package io.queztl.cluster.backup;
 
 import io.queztl.api.Node;
 import io.queztl.api.VmDefinition;
+import io.queztl.api.access.TokenInfo;
 import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.cluster.GroupPolicy;
 import io.queztl.api.resource.NetworkInfo;
@@ -35,12 +36,14 @@ import java.util.function.Predicate;
  *
  * @param settings those that differ from their defaults
  * @param labels by node
+ * @param tokens by the SHA-256 of their secrets
  */
 public record Configuration(
         List<NetworkRequest> networks,
         Map<String, String> settings,
         Map<String, Map<String, String>> labels,
-        List<SavedGroup> groups) {
+        List<SavedGroup> groups,
+        Map<String, TokenInfo> tokens) {
     /** A group, as it would be created. */
     public record SavedGroup(String name, GroupPolicy policy, VmDefinition members) {}
 
@@ -50,7 +53,8 @@ public record Configuration(
                 networks(node, network -> names.contains(network.name())),
                 Map.of(),
                 Map.of(),
-                List.of());
+                List.of(),
+                Map.of());
     }
 
     static Configuration ofCluster(Node node, ClusterStatus status, ClusterState state)
@@ -70,7 +74,11 @@ public record Configuration(
             }
         }
         return new Configuration(
-                networks(node, NetworkInfo::spansCluster), settings, labels, groups);
+                networks(node, NetworkInfo::spansCluster),
+                settings,
+                labels,
+                groups,
+                state.settings().tokens());
     }
 
     private static SavedGroup saved(Group group, VmDefinition members) {

@@ -10,6 +10,7 @@ public sealed interface Change
                 MigrationChange,
                 NetworkChange,
                 SettingChange,
+                TokenChange,
                 FailoverChange,
                 CheckpointChange,
                 GroupChange,

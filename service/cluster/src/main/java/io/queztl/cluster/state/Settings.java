@@ -1,5 +1,6 @@
 package io.queztl.cluster.state;
 
+import io.queztl.api.access.TokenInfo;
 import io.queztl.api.cluster.SettingInfo;
 import java.util.HashMap;
 import java.util.Map;
@@ -10,14 +11,19 @@ import org.jspecify.annotations.Nullable;
  *
  * @param values those that have been set, by {@link Setting#key}
  * @param nodeLabels the labels of the members that have any, by name
+ * @param tokens those of clients, by the SHA-256 of their secrets
  */
-public record Settings(Map<String, String> values, Map<String, Map<String, String>> nodeLabels) {
+public record Settings(
+        Map<String, String> values,
+        Map<String, Map<String, String>> nodeLabels,
+        Map<String, TokenInfo> tokens) {
     /** The section before its first change. */
-    public static final Settings NONE = new Settings(Map.of(), Map.of());
+    public static final Settings NONE = new Settings(Map.of(), Map.of(), Map.of());
 
     /** Copies the maps. */
     public Settings {
         values = Map.copyOf(values);
+        tokens = Map.copyOf(tokens);
         Map<String, Map<String, String>> copies = new HashMap<>();
         nodeLabels.forEach((node, labels) -> copies.put(node, Map.copyOf(labels)));
         nodeLabels = Map.copyOf(copies);
@@ -59,11 +65,17 @@ public record Settings(Map<String, String> values, Map<String, Map<String, Strin
     }
 
     Settings withValue(Setting setting, @Nullable String value) {
-        return new Settings(ClusterState.with(values, setting.key(), value), nodeLabels);
+        return new Settings(ClusterState.with(values, setting.key(), value), nodeLabels, tokens);
     }
 
     Settings withLabels(String node, Map<String, String> labels) {
         return new Settings(
-                values, ClusterState.with(nodeLabels, node, labels.isEmpty() ? null : labels));
+                values,
+                ClusterState.with(nodeLabels, node, labels.isEmpty() ? null : labels),
+                tokens);
+    }
+
+    Settings withTokens(Map<String, TokenInfo> other) {
+        return new Settings(values, nodeLabels, other);
     }
 }

@@ -58,6 +58,13 @@ class StoredClusterTest extends NodesFixture {
         assertThat(open(node(), 3).settings().get(Setting.FAILOVER_MAX_LOSS)).isEqualTo("90");
     }
 
+    @Test
+    void folderOfVersion4_hasItsTokens() throws Exception {
+        assertThat(open(node(), 4).settings().tokens().values())
+                .extracting(token -> token.name() + " " + token.revoked())
+                .containsExactlyInAnyOrder("early false", "late true");
+    }
+
     /** Starts a node on a stored folder, checks what all versions have, and returns the state. */
     private ClusterState open(TestNode a, int version) throws Exception {
         Path data = DataFolder.createPrivate(DataFolder.of(a.home));

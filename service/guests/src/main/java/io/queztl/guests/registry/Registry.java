@@ -133,7 +133,7 @@ public final class Registry implements ImageSource, AutoCloseable {
     }
 
     /** Whether a host name or address is loopback, where traffic cannot be intercepted. */
-    static boolean isLoopback(String host) {
+    public static boolean isLoopback(String host) {
         String name = host.replaceFirst(":[0-9]+$", "");
         if (name.equals("localhost") || name.equals("[::1]")) {
             return true;

@@ -73,6 +73,19 @@ public final class CloneSpec {
         return saved.toBuilder().name(name).guest(guest).devices(devices).slots(null).build();
     }
 
+    /**
+     * Returns the devices of a saved VM without the copies of the disks that its runner had added.
+     */
+    public static List<DeviceConfig> requestedDevices(VmSpec saved) {
+        List<DeviceConfig> devices = new ArrayList<>(saved.devices());
+        if (hasRootDisk(saved.guest()) && hasSavedRoot(saved)) {
+            devices.remove(saved.devices(DiskConfig.class).getFirst());
+        }
+        devices.removeIf(device ->
+                device instanceof DiskConfig disk && SavedMachine.has(disk) && isAddedAtBoot(disk));
+        return devices;
+    }
+
     private static boolean hasSavedRoot(VmSpec saved) {
         List<DiskConfig> disks = saved.devices(DiskConfig.class);
         return !disks.isEmpty() && SavedMachine.has(disks.getFirst());

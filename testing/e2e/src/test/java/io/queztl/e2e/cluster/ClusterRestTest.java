@@ -3,18 +3,21 @@ package io.queztl.e2e.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.e2e.daemon.Api;
+import io.queztl.e2e.daemon.Laptop;
+import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
 
 /** One node's REST API creates, migrates and reaches a VM on the other nodes. */
 @Timeout(900)
 class ClusterRestTest extends ClusterFixture {
     @Test
-    void vmOfAnotherNode_migratesAsATaskWithProgress() throws Exception {
+    void vmOfAnotherNode_migratesAsATaskWithProgress(@TempDir Path folder) throws Exception {
         Api api = Api.ofWebConsole(node(1).done("web").strip());
         assertThat(api.done("GET", "/v1/nodes").findValuesAsString("name"))
                 .containsExactly("node1", "node2", "node3");
@@ -41,5 +44,25 @@ class ClusterRestTest extends ClusterFixture {
         assertThat(api.ask("GET", "/metrics", null, Map.of()).body())
                 .contains("queztl_cluster_members 3")
                 .containsPattern("queztl_vm_resident_bytes\\{.*node=\"node3\",vm=\"far\"}");
+
+        // A token of one member is valid on the others at once, and they share the audit log.
+        Laptop laptop = new Laptop(folder);
+        String other = Api.ofWebConsole(node(2).done("web").strip()).address();
+        laptop.done(
+                "remote add lab %s --token %s".formatted(other, api.newToken("mover", "admin")));
+        laptop.done(
+                "remote add ops %s --token %s".formatted(other, api.newToken("ops", "operator")));
+        laptop.done("--remote ops migrate far node1");
+        assertThat(laptop.done("--remote ops exec far ls /")).contains("before");
+        laptop.done("--remote ops rm -f far");
+        laptop.refused(16, "needs the role admin", "--remote ops cluster drain node3");
+        laptop.done("--remote lab cluster drain --undo node3");
+        assertThat(laptop.done("--remote lab cluster status")).contains("leader");
+        laptop.done("--remote lab group ls");
+        api.done("DELETE", "/v1/tokens/ops");
+        laptop.refused(16, "was revoked", "--remote ops ps");
+        assertThat(laptop.done("--remote lab audit"))
+                .containsPattern("node2 +ops .* migration.migrate +far node1")
+                .containsPattern("node1 .* access.revokeToken +ops");
     }
 }

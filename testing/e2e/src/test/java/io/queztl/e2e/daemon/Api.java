@@ -41,6 +41,26 @@ public final class Api {
         return new Api(url.substring(0, mark), url.substring(mark + 2));
     }
 
+    /** The daemon's URL, without a slash at its end. */
+    public String address() {
+        return address;
+    }
+
+    /** A client with another token. */
+    public Api with(String secret) throws Exception {
+        return new Api(address, secret);
+    }
+
+    /** Creates a token, and returns its secret. */
+    public String newToken(String name, String role) throws Exception {
+        return done(
+                        "POST",
+                        "/v1/tokens",
+                        JSON.writeValueAsString(Map.of("name", name, "role", role)))
+                .path("secret")
+                .asString();
+    }
+
     /** Asks without a body, which must do well. */
     public JsonNode done(String method, String path) throws Exception {
         return done(method, path, null);

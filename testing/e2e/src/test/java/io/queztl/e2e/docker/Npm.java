@@ -6,11 +6,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /** Installs packages for Node.js. */
-final class Npm {
+public final class Npm {
     private Npm() {}
 
     /** Creates a project with one package, such as {@code name@1.2.3}. */
-    static Path project(Path folder, String release) throws Exception {
+    public static Path project(Path folder, String release) throws Exception {
         Prerequisites.require(Files.exists(Tool.find("npm")), "npm is not installed");
         Path project = Files.createDirectory(folder.resolve("project"));
         Files.writeString(project.resolve("package.json"), "{}");

@@ -3,6 +3,7 @@ package io.queztl.e2e.formats;
 import io.queztl.api.LaunchJson;
 import io.queztl.api.Node;
 import io.queztl.api.VmDefinition;
+import io.queztl.api.access.AccessService;
 import io.queztl.api.cluster.FailoverService;
 import io.queztl.api.cluster.GpuLending;
 import io.queztl.api.cluster.Invitations;
@@ -12,6 +13,7 @@ import io.queztl.api.control.VmStream;
 import io.queztl.api.migration.MigrationStatus;
 import io.queztl.api.spec.PlacementSpec;
 import io.queztl.api.spec.VmSpecJson;
+import io.queztl.cluster.access.AccessPeer;
 import io.queztl.cluster.checkpoint.CheckpointPeer;
 import io.queztl.cluster.content.ContentPeer;
 import io.queztl.cluster.content.DataPeer;
@@ -66,6 +68,8 @@ final class WireNames {
     /** The interfaces that are given to an {@code RpcServer}. */
     static final List<Class<?>> SERVED =
             List.of(
+                    AccessPeer.class,
+                    AccessService.class,
                     Admission.class,
                     CheckpointPeer.class,
                     ContentPeer.class,

@@ -1,0 +1,107 @@
+package io.queztl.daemon;
+
+import io.queztl.api.access.AuditEntry;
+import io.queztl.api.access.AuditEntry.Result;
+import io.queztl.store.access.AuditLog;
+import java.io.IOException;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/** Writes the audit log, and keeps clients from filling the disk with it. Thread-safe. */
+final class Auditor {
+    /** How many refusals of one token are recorded in an hour. Unknown clients count as one. */
+    static final int MAX_REFUSALS = 500;
+
+    private static final System.Logger LOG = System.getLogger(Auditor.class.getName());
+    private static final int MAX_CHARACTERS = 500;
+    private static final Pattern CONTROL = Pattern.compile("[\\p{Cc}\\p{Cf}\\p{Cs}\\p{Zl}\\p{Zp}]");
+
+    private final AuditLog log;
+
+    // guarded by this
+    private final Map<String, Integer> refusals = new HashMap<>();
+    private long hourBegun = System.nanoTime();
+
+    Auditor(AuditLog log) {
+        this.log = log;
+    }
+
+    void done(Caller caller, String action, String subject) {
+        write(caller, action, subject, Result.DONE, null);
+    }
+
+    /** Records a failure or a refusal. */
+    void failed(Caller caller, String action, String subject, Throwable failure) {
+        Problem problem = Problem.of(failure);
+        if (problem.status() != 401 && problem.status() != 403) {
+            write(
+                    caller,
+                    action,
+                    subject,
+                    Result.FAILED,
+                    failure instanceof InterruptedException
+                            ? "the client has left; the operation may continue."
+                            : problem.getMessage());
+            return;
+        }
+        int count = countRefusal(caller);
+        if (count <= MAX_REFUSALS) {
+            write(
+                    caller,
+                    action,
+                    subject,
+                    Result.REFUSED,
+                    count < MAX_REFUSALS
+                            ? problem.getMessage()
+                            : "too many refusals; those of this caller are not recorded for up to an hour.");
+        }
+    }
+
+    private synchronized int countRefusal(Caller caller) {
+        if (System.nanoTime() - hourBegun > TimeUnit.HOURS.toNanos(1)) {
+            hourBegun = System.nanoTime();
+            refusals.clear();
+        }
+        return refusals.merge(caller.name(), 1, Integer::sum);
+    }
+
+    private void write(
+            Caller caller, String action, String subject, Result result, @Nullable String message) {
+        AuditEntry entry =
+                new AuditEntry(
+                        Instant.now().truncatedTo(ChronoUnit.MILLIS),
+                        caller.name(),
+                        caller.from(),
+                        action,
+                        printable(subject),
+                        result,
+                        message == null ? null : printable(message),
+                        null);
+        try {
+            log.append(entry);
+        } catch (IOException e) {
+            // On a full disk, an admin must still be able to delete things.
+            LOG.log(
+                    System.Logger.Level.ERROR,
+                    "cannot write the audit log (%s): %s".formatted(e.getMessage(), entry));
+        }
+    }
+
+    /** Spells out what could break a line, reorder it or control a terminal. */
+    private static String printable(String text) {
+        return shortened(
+                CONTROL.matcher(shortened(text))
+                        .replaceAll(found -> "\\\\u%04x".formatted(found.group().codePointAt(0))));
+    }
+
+    private static String shortened(String text) {
+        return text.codePointCount(0, text.length()) <= MAX_CHARACTERS
+                ? text
+                : text.substring(0, text.offsetByCodePoints(0, MAX_CHARACTERS)) + "...";
+    }
+}

@@ -1,0 +1,114 @@
+package io.queztl.daemon;
+
+import io.queztl.api.Node;
+import io.queztl.api.StreamRequest;
+import io.queztl.api.VmDefinition;
+import io.queztl.api.VmInfo;
+import io.queztl.api.VmUpdate;
+import io.queztl.api.access.Role;
+import io.queztl.api.backup.BackupInfo;
+import io.queztl.api.backup.BackupPlace;
+import io.queztl.api.backup.BackupSchedule;
+import io.queztl.api.cluster.GroupPolicy;
+import io.queztl.api.control.Operation;
+import io.queztl.api.resource.NetworkRequest;
+import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.ImageReference;
+import io.queztl.vmm.config.Membership;
+import java.lang.reflect.Method;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A call of {@code Node} or another service, as permissions and the audit log name it.
+ *
+ * @param action such as {@code vm.stop} or {@code volume.create}; for {@code Node.call} and {@code
+ *     Node.open}, {@code control.} or {@code stream.} and the request's type
+ * @param arguments writes through to those of the call
+ */
+record ServiceCall(String action, List<@Nullable Object> arguments) {
+    static ServiceCall of(Class<?> service, Method method, @Nullable Object[] arguments) {
+        String noun = service == Node.class ? "vm" : name(service).replace("Service", "");
+        String action =
+                switch (arguments.length == 2 ? arguments[1] : null) {
+                    case Operation<?> operation -> "control." + name(operation.getClass());
+                    case StreamRequest.Resumable stream ->
+                            "stream." + name(stream.output().getClass());
+                    case StreamRequest stream -> "stream." + name(stream.getClass());
+                    case null, default -> noun + "." + method.getName();
+                };
+        return new ServiceCall(action, Arrays.asList(arguments));
+    }
+
+    private static String name(Class<?> type) {
+        return Character.toLowerCase(type.getSimpleName().charAt(0))
+                + type.getSimpleName().substring(1);
+    }
+
+    <T> T get(int index, Class<T> type) {
+        return type.cast(Objects.requireNonNull(arguments.get(index)));
+    }
+
+    /**
+     * Describes the arguments. Only listed types appear, so variables, input and credentials do
+     * not.
+     *
+     * @param names replaces the id of a VM by its name
+     */
+    String subject(UnaryOperator<String> names) {
+        return arguments.stream()
+                .skip(action.equals("cluster.join") ? 1 : 0)
+                .map(each -> each instanceof String text ? names.apply(text) : describe(each))
+                .filter(text -> !text.isEmpty())
+                .collect(Collectors.joining(" "));
+    }
+
+    private static String describe(@Nullable Object argument) {
+        return switch (argument) {
+            case VmDefinition vm ->
+                    (Objects.toString(vm.spec().name(), "")
+                                    + " "
+                                    + (vm.spec().guest() instanceof Guest.Image image
+                                            ? image.image()
+                                            : ""))
+                            .strip();
+            case StreamRequest.Exec exec ->
+                    Objects.requireNonNullElse(
+                            exec.program().script(), String.join(" ", exec.program().words()));
+            case NetworkRequest network -> network.name();
+            case Membership member -> member.network();
+            case BackupSchedule schedule -> schedule.place().toString();
+            case VmUpdate _, GroupPolicy.Patch _ ->
+                    argument.toString()
+                            .replaceAll("^\\w+\\[|\\w+=(null|\\[])(, )?|]$", "")
+                            .replaceFirst(", $", "");
+            case Map<?, ?> labels when !labels.isEmpty() -> labels.toString();
+            case List<?> names when !names.isEmpty() -> names.toString();
+            case Role _, Path _, Long _, ImageReference _, BackupPlace _ -> argument.toString();
+            case null, default -> "";
+        };
+    }
+
+    /** Adds the name of what the call has created to its subject. */
+    String subject(String before, @Nullable Object result) {
+        String made =
+                switch (result) {
+                    case VmInfo vm -> vm.name();
+                    case Operation.Taken snapshot -> snapshot.name();
+                    case BackupInfo backup -> backup.name();
+                    case String vm when action.matches("vm\\.run|\\w+\\.restore") -> vm;
+                    case List<?> names when action.matches("snapshot\\.fork|backup\\.prune") ->
+                            names.toString();
+                    case null, default -> "";
+                };
+        return made.isEmpty() || (before + " ").startsWith(made + " ")
+                ? before
+                : (before + " -> " + made).strip();
+    }
+}

@@ -1,0 +1,2 @@
+/** Tokens, their roles, and the audit log. */
+package io.queztl.api.access;

@@ -1,0 +1,2 @@
+/** Clients' tokens and the audit log, with or without a cluster. */
+package io.queztl.cluster.access;

@@ -1,0 +1,2 @@
+/** The client of another host's daemon. */
+package io.queztl.node.remote;
