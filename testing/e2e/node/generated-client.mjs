@@ -7,7 +7,7 @@ import {generateApi} from 'swagger-typescript-api';
 import ts from 'typescript';
 
 const [baseUrl, token] = process.argv.slice(2);
-const [{fileContent}] = (await generateApi({input: resolve('openapi.json'), output: false, silent: true})).files;
+const [{fileContent}] = (await generateApi({input: resolve('openapi.json'), name: 'client.ts', output: false, silent: true})).files;
 assert.match(fileContent, /interface SpecDiskConfig/);
 writeFileSync('client.mjs', ts.transpile(fileContent, {module: 'esnext', target: 'es2022'}));
 const {Api} = await import('./client.mjs');

@@ -1,5 +1,6 @@
 package io.queztl.daemon;
 
+import io.queztl.api.DeviceSet;
 import io.queztl.api.Node;
 import io.queztl.api.RestoreOptions;
 import io.queztl.api.VmDefinition;
@@ -19,9 +20,9 @@ import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
-import io.queztl.devices.net.user.PortForward;
 import io.queztl.guests.registry.Registry;
 import io.queztl.images.disk.ImageFormat;
+import io.queztl.node.DevicePlan;
 import io.queztl.store.snapshot.CloneSpec;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
@@ -32,7 +33,6 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -55,10 +55,6 @@ final class HostRule {
     /** What only an admin gives to a VM, but which leads from its guest to nothing of the host. */
     private static final Set<Kind> GRANTED =
             EnumSet.of(Kind.FIXED_PORT, Kind.SCREEN_PORT, Kind.PERSISTENT_DISK, Kind.OTHER_NODES);
-
-    private static final VmSpec BARE =
-            VmSpec.builder(new Guest.Stock(null, new Guest.Linux(null, false, false, false)))
-                    .build();
 
     private final Node node;
     private final Home home;
@@ -84,11 +80,11 @@ final class HostRule {
                 checkRegistry(name);
             }
         }
-        checkRequested(vm.spec(), vm.spec().devices());
+        checkRequested(vm.spec());
     }
 
-    private void checkRequested(VmSpec spec, List<DeviceConfig> devices) {
-        if (tie(spec, devices, Set.of()) instanceof String what) {
+    private void checkRequested(VmSpec spec) {
+        if (tie(spec, spec.devices(), Set.of()) instanceof String what) {
             throw denied(what);
         }
     }
@@ -130,15 +126,15 @@ final class HostRule {
         if (options.nodes() != null && options.nodes() > 1) {
             throw denied("--nodes");
         }
-        checkPorts(options.ports());
-    }
-
-    private void checkPorts(List<PortForward> ports) {
-        checkRequested(BARE, BARE.toBuilder().userNetwork().publish(ports).build().devices());
+        checkRequested(
+                DevicePlan.alone(home, DeviceSet.NONE).toBuilder()
+                        .publish(options.ports())
+                        .build());
     }
 
     /** Compares the update with its harmless parts, so a new part is refused. */
     void checkUpdate(VmUpdate change) {
+        DeviceSet added = change.add();
         VmUpdate harmless =
                 new VmUpdate(
                                 change.name(),
@@ -146,17 +142,24 @@ final class HostRule {
                                 change.cpus(),
                                 change.memoryBytes(),
                                 change.limits())
-                        .withHa(change.ha());
+                        .withHa(change.ha())
+                        .adding(added)
+                        .removing(change.remove());
         if (!change.equals(harmless)) {
-            throw denied("this kind of update");
+            throw denied(change.storage() == null ? "this kind of update" : change.storage());
         }
+        checkSources(added.disks(), added.volumes());
+        checkRequested(DevicePlan.alone(home, added));
     }
 
     /**
-     * Checks the sources of {@code -v} before they are looked up, which would show whether a file
+     * Checks disks and volumes as typed, before they are looked up, which would show whether a file
      * exists.
      */
-    void checkSources(List<String> volumes) {
+    void checkSources(List<String> disks, List<String> volumes) {
+        if (!disks.isEmpty()) {
+            throw denied("the disk " + disks.getFirst());
+        }
         for (String text : volumes) {
             Volume _ =
                     Volume.parse(
@@ -225,14 +228,11 @@ final class HostRule {
 
     /** Several nodes can have a volume of one name, and the VM may run on any of them. */
     private boolean everywhere(String name, Predicate<VolumeInfo> test) {
-        List<VolumeInfo> all =
-                Stream.concat(
-                                Stream.ofNullable(node.volumes().find(name)),
-                                node.volumes().elsewhere().stream()
-                                        .filter(volume -> volume.name().equals(name)))
-                        .toList();
-        if (all.isEmpty()) {
-            all = Stream.ofNullable(node.volumes().locate(name)).toList();
+        List<VolumeInfo> all = new ArrayList<>(node.volumes().elsewhere());
+        all.removeIf(volume -> !volume.name().equals(name));
+        VolumeInfo other = all.isEmpty() ? node.volumes().locate(name) : node.volumes().find(name);
+        if (other != null) {
+            all.add(other);
         }
         return !all.isEmpty()
                 && all.stream()

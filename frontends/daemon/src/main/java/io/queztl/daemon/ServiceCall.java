@@ -1,5 +1,6 @@
 package io.queztl.daemon;
 
+import io.queztl.api.DeviceSet;
 import io.queztl.api.Node;
 import io.queztl.api.StreamRequest;
 import io.queztl.api.VmDefinition;
@@ -85,12 +86,16 @@ record ServiceCall(String action, List<@Nullable Object> arguments) {
             case Membership member -> member.network();
             case BackupSchedule schedule -> schedule.place().toString();
             case VmUpdate _, GroupPolicy.Patch _ ->
-                    argument.toString()
-                            .replaceAll("^\\w+\\[|\\w+=(null|\\[])(, )?|]$", "")
-                            .replaceFirst(", $", "");
+                    Objects.requireNonNull(argument)
+                            .toString()
+                            .replace(DeviceSet.NONE.toString(), "null")
+                            .replaceAll("\\w+=(null|\\[])(, )?|DeviceSet", "")
+                            .replace(", ]", "]")
+                            .replaceAll("^\\w+\\[|]$", "");
             case Map<?, ?> labels when !labels.isEmpty() -> labels.toString();
             case List<?> names when !names.isEmpty() -> names.toString();
-            case Role _, Path _, Long _, ImageReference _, BackupPlace _ -> argument.toString();
+            case Role _, Path _, Long _, ImageReference _, BackupPlace _ ->
+                    String.valueOf(argument);
             case null, default -> "";
         };
     }
@@ -107,7 +112,7 @@ record ServiceCall(String action, List<@Nullable Object> arguments) {
                             names.toString();
                     case null, default -> "";
                 };
-        return made.isEmpty() || (before + " ").startsWith(made + " ")
+        return made.isEmpty() || (" " + before + " ").contains(" " + made + " ")
                 ? before
                 : (before + " -> " + made).strip();
     }

@@ -1,5 +1,6 @@
 package io.queztl.daemon;
 
+import io.queztl.api.DeviceSet;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmDefinitionJson;
 import io.queztl.api.VmUpdate;
@@ -14,6 +15,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /** Translates the bodies of {@link VmRoutes} into the arguments of a node. */
 final class VmJson {
@@ -25,7 +27,7 @@ final class VmJson {
         exchange.unlessAdmin(
                 "vm.create",
                 Objects.toString(given.get("name"), ""),
-                host -> host.checkSources(given.texts("volumes")));
+                host -> host.checkSources(given.texts("disks"), given.texts("volumes")));
         return definition(body, home);
     }
 
@@ -82,6 +84,9 @@ final class VmJson {
         Long cpus = body.numberOrNull("cpus");
         String memory = body.textOrNull("memory");
         String ha = body.textOrNull("ha");
+        DeviceSet add = devices(body.objectOrNull("add"));
+        DeviceSet remove = devices(body.objectOrNull("remove"));
+        String storage = body.textOrNull("storage");
         body.finish();
         if (limits != null) {
             MemberErrors.parse("limits", () -> Limits.NONE.parse(limits));
@@ -94,7 +99,24 @@ final class VmJson {
                         ? null
                         : MemberErrors.parse("memory", () -> MemorySize.parse(memory)),
                 limits,
-                ha == null ? null : PlacementSpec.Ha.parse(ha));
+                ha == null ? null : PlacementSpec.Ha.parse(ha),
+                add,
+                remove,
+                storage);
+    }
+
+    private static DeviceSet devices(@Nullable JsonObject given) {
+        if (given == null) {
+            return DeviceSet.NONE;
+        }
+        DeviceSet set =
+                new DeviceSet(
+                        given.texts("disks"),
+                        given.texts("volumes"),
+                        given.texts("nets"),
+                        given.texts("ports"));
+        given.finish();
+        return set;
     }
 
     /** Reads the body of {@code POST /v1/vms/NAME/exec}, after its {@code input}. */

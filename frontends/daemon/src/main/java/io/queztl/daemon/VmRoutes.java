@@ -5,6 +5,7 @@ import io.queztl.api.StopOptions;
 import io.queztl.api.StreamRequest;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmRef;
+import io.queztl.api.VmUpdate;
 import io.queztl.api.access.Role;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.VmStream;
@@ -120,11 +121,9 @@ final class VmRoutes {
 
     private void update(Exchange exchange) throws Problem, IOException, InterruptedException {
         String vm = exchange.node().resolve(exchange.path("vm")).key();
-        exchange.json(
-                200,
-                details(
-                        exchange,
-                        exchange.node().update(vm, VmJson.update(exchange.body())).key()));
+        VmUpdate change = VmJson.update(exchange.body());
+        exchange.request().addIdleTimeoutListener(e -> false); // a disk may have to be copied
+        exchange.json(200, details(exchange, exchange.node().update(vm, change).key()));
     }
 
     private void delete(Exchange exchange) throws Problem, IOException, InterruptedException {

@@ -77,7 +77,9 @@ public final class AuditCommand implements Callable<Integer> {
                     entry.from(),
                     entry.result().name().toLowerCase(Locale.ROOT),
                     entry.action(),
-                    entry.subject() + (entry.message() == null ? "" : ": " + entry.message()));
+                    (entry.subject()
+                                    + (entry.message() == null ? "" : " (" + entry.message() + ")"))
+                            .strip());
         }
         table.print(io.lines());
         return ExitStatus.OK;

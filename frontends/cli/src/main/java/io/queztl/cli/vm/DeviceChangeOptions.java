@@ -1,6 +1,7 @@
 package io.queztl.cli.vm;
 
 import io.queztl.api.DeviceSet;
+import io.queztl.base.files.Home;
 import io.queztl.devices.net.user.PortForward;
 import io.queztl.images.disk.Images;
 import java.nio.file.Path;
@@ -59,7 +60,10 @@ final class DeviceChangeOptions {
             description = "close a published port")
     private List<String> unpublish = new ArrayList<>();
 
-    DeviceSet added() {
+    DeviceSet added(Home home) {
+        if (home.remote() != null) {
+            return new DeviceSet(addDisks, addVolumes, addNetworks, publish);
+        }
         String here = Path.of("").toAbsolutePath() + "/";
         return new DeviceSet(
                 addDisks.stream()
@@ -75,11 +79,11 @@ final class DeviceChangeOptions {
                 publish);
     }
 
-    DeviceSet removed() {
+    DeviceSet removed(Home home) {
         return new DeviceSet(
                 removeDisks.stream()
                         .map(disk ->
-                                disk.contains("/") && isRelative(disk)
+                                home.remote() == null && disk.contains("/") && isRelative(disk)
                                         ? Path.of(disk).toAbsolutePath().normalize().toString()
                                         : disk)
                         .toList(),

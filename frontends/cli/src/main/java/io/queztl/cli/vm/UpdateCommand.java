@@ -103,8 +103,8 @@ final class UpdateCommand extends NodeCommand {
                         memory == null ? null : (Long) MemorySize.parse(memory),
                         limits(),
                         ha == null ? null : PlacementSpec.Ha.parse(ha),
-                        devices.added(),
-                        devices.removed(),
+                        devices.added(home),
+                        devices.removed(home),
                         storage);
         List<DiskConfig> before =
                 change.remove().disks().isEmpty()

@@ -13,7 +13,7 @@ const nodeField = (nodes) => field('Node', h('select', {name: 'node'},
 
 const request = ({source, size, ha, ...values}) => ({
   ...values,
-  tty: source === 'image',
+  tty: true,
   screen: Boolean(values.screen),
   gpu: Boolean(values.gpu),
   placement: ha && {ha: 'on'},

@@ -2,6 +2,7 @@ package io.queztl.base.tls;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -33,7 +34,12 @@ public final class PemKeys {
      */
     public static KeyStore read(Path certificate, @Nullable Path key) {
         Path file = key == null ? certificate : key;
-        try (InputStream in = Files.newInputStream(certificate)) {
+        try {
+            // The JDK would read a key in the same file as a certificate.
+            String text =
+                    Files.readString(certificate, StandardCharsets.ISO_8859_1)
+                            .replaceAll(KEY.pattern() + "[^-]+-----\\s*", "");
+            InputStream in = new ByteArrayInputStream(text.getBytes(StandardCharsets.ISO_8859_1));
             Certificate[] chain =
                     CertificateFactory.getInstance("X.509")
                             .generateCertificates(in)

@@ -231,7 +231,24 @@ class AccessTest {
                 "/v1/vms",
                 json(
                         "{'name':'plain','start':false,'screen':true,'ports':['80'],'volumes':['files:/a','block:/b']}"));
-        operator.done("PATCH", "/v1/vms/plain", json("{'cpus':2}"));
+        operator.done(
+                "PATCH",
+                "/v1/vms/plain",
+                json(
+                        "{'remove':{'volumes':['block']},'add':{'volumes':['files:/c'],'nets':['user'],'ports':['81']}}"));
+        assertThat(operator.done("GET", "/v1/vms/plain").at("/spec/mounts").toString())
+                .contains("/c")
+                .doesNotContain("/b");
+        for (String added :
+                List.of(
+                        "'disks':['@/disk']",
+                        "'volumes':['@:/d']",
+                        "'volumes':['bound:/d']",
+                        "'nets':['tap']",
+                        "'ports':['" + daemon + ":82']")) {
+            operator.refused(403, "PATCH", "/v1/vms/plain", json("{'add':{" + added + "}}"));
+        }
+        operator.refused(403, "PATCH", "/v1/vms/plain", json("{'storage':'rbd:pool'}"));
         operator.done("DELETE", "/v1/vms/plain");
         operator.done(
                 "POST",
@@ -327,10 +344,13 @@ class AccessTest {
             browser.press("Back up");
             browser.fill("place", folder.resolve(MARKUP).toString());
             browser.press("Create");
-            browser.awaitText("#messages", "Created backup");
+            browser.await("document.querySelector('dialog') === null");
             visit(browser, "backups", MARKUP);
+            // A message is shown only for a few seconds.
+            browser.value(
+                    "new MutationObserver(() => { window.shown += messages.textContent; }).observe(messages, {childList: true})");
             browser.press("Verify");
-            browser.awaitText("#messages", "is intact");
+            browser.await("shown.includes('is intact')");
             photograph(browser, "backups");
             browser.press("Restore");
             browser.fill("name", "restored");

@@ -59,7 +59,7 @@ class RemoteTest extends OwnFoldersFixture {
         stayWithinTheRoles(laptop);
 
         // Founding a cluster keeps the tokens, and revoking one ends its streams.
-        laptop.done("--remote admin cluster init --name a --address 127.0.0.1:" + Tool.freePort());
+        laptop.done("--remote admin cluster init --name a --address " + ownAddress());
         try (VmStream stream =
                 Nodes.of(laptop.home().withRemote("viewer"))
                         .open("web", new StreamRequest.Logs(null, true))) {
@@ -83,7 +83,8 @@ class RemoteTest extends OwnFoldersFixture {
 
     private static void useAVm(Laptop laptop) throws Exception {
         laptop.done("--remote operator volume create data --disk --size 32M");
-        laptop.done("--remote operator run -d -t --name web -m 128M -v data:/data");
+        laptop.done("--remote operator run -d -t --name web -m 128M");
+        laptop.done("--remote operator update web --add-volume data:/data");
         assertThat(
                         laptop.run(
                                 "--remote operator shell web",
@@ -181,10 +182,16 @@ class RemoteTest extends OwnFoldersFixture {
         Path place = folder.resolve("backups");
         String backup = laptop.done("--remote admin backup create --cluster --to " + place);
         node.done("cluster leave --force");
-        node.done("cluster init --name b --address 127.0.0.1:" + Tool.freePort());
+        node.done("cluster init --name b --address " + ownAddress());
         laptop.refused(16, "wrong token", "--remote admin ps");
         node.done("backup restore " + backup + " --from " + place);
         laptop.refused(16, "was revoked", "--remote viewer ps");
         assertThat(laptop.done("--remote admin cluster drain b")).contains("b is drained");
+    }
+
+    /** A member has several ports, so it gets a loopback address that no other test uses. */
+    private static String ownAddress() {
+        Random random = new Random();
+        return "127.55.%d.%d".formatted(random.nextInt(256), random.nextInt(1, 255));
     }
 }
