@@ -131,16 +131,21 @@ final class UpdateCommand extends NodeCommand {
     }
 
     private void printDevices(VmInfo info, DeviceSet added, List<DiskConfig> before) {
-        VmSpec spec = storedSpec(info);
+        VmDefinition definition = stored(info);
+        VmSpec spec = definition.spec();
         for (DiskConfig disk : before) {
-            int copy = disk.location().indexOf("/vms/" + info.id() + "/attached/");
+            String file =
+                    disk.location().startsWith("attached/")
+                            ? definition.folder() + "/" + disk.location()
+                            : disk.location();
+            int copy = file.indexOf("/vms/" + info.id() + "/attached/");
             if (copy >= 0
                     && spec.devices(DiskConfig.class).stream()
                             .noneMatch(other -> other.location().equals(disk.location()))) {
                 io.err()
                         .println(
                                 "queztl: the VM had its own copy of the disk, which is now in %s/detached on its node."
-                                        .formatted(disk.location().substring(0, copy)));
+                                        .formatted(file.substring(0, copy)));
             }
         }
         if (info.active()
@@ -175,13 +180,17 @@ final class UpdateCommand extends NodeCommand {
     }
 
     private VmSpec storedSpec(VmInfo info) {
+        return stored(info).spec();
+    }
+
+    private VmDefinition stored(VmInfo info) {
         VmDefinition definition = node().inspect(info.key()).definition();
         if (definition == null) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
                     "VM '%s' is damaged: %s.".formatted(info.name(), info.reason()));
         }
-        return definition.spec();
+        return definition;
     }
 
     /** Returns the limits that other options imply, then those of {@code --limit}. */
