@@ -99,11 +99,16 @@ public final class VmAccess {
                 Privileges.leaveUnconfined("the VM uses the host's OpenCL driver");
                 return;
             }
-            writesShares |= device instanceof ShareConfig share && share.writable();
+            writesShares |= device instanceof ShareConfig share && isWritten(share);
         }
         Privileges.confine(
                 rules -> new VmAccess(rules, context, built).addAll(name, filledVolumes),
                 writesShares);
+    }
+
+    /** A guest fills an empty volume even if that is read-only afterwards. */
+    private static boolean isWritten(ShareConfig share) {
+        return share.writable() || share.fill() == ShareConfig.Fill.NOW;
     }
 
     private void addAll(@Nullable String name, List<String> filledVolumes) {
@@ -222,7 +227,7 @@ public final class VmAccess {
 
     private void addDevice(DeviceConfig device) {
         if (device instanceof ShareConfig share) {
-            addFolder(share.writable() ? CHANGE : READ, share.folder());
+            addFolder(isWritten(share) ? CHANGE : READ, share.folder());
             if (share.subpath() == null && share.isFile()) {
                 rules.allow(LIST, share.folder().resolveSibling("."));
             }
