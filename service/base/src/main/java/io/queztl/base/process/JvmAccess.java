@@ -68,6 +68,9 @@ final class JvmAccess {
                 rules.allowDirectly(READ, path).allow(READ, path);
             }
         }
+        for (Path path : paths(System.getProperty("jdk.net.hosts.file"))) {
+            rules.allow(READ, path);
+        }
         for (Path path : paths(home.environment().get("LD_LIBRARY_PATH"))) {
             rules.allowDirectly(READ, path);
         }
