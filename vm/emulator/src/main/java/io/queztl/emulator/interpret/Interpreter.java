@@ -41,9 +41,6 @@ public final class Interpreter {
     /** Instructions, or those of user mode, after which a vCPU counts as busy; a boot has fewer. */
     private static final long BUSY = 1_500_000_000, BUSY_USER = 30_000_000;
 
-    /** Instructions, or nanoseconds in native mode, between two calls of {@link RamFile#worked}. */
-    private static final long WORK_TO_REPORT = 8_000_000;
-
     private static final VcpuExit KICKED = new VcpuExit.Kicked();
     private static final VcpuExit HALTED = new VcpuExit.Halted();
     private static final VcpuExit DEBUG = new VcpuExit.Debug();
@@ -55,7 +52,6 @@ public final class Interpreter {
     private final int threshold;
     private int patience = PATIENCE;
     private boolean busy;
-    private long reportedWork;
 
     /** Breakpoints of the debugger. */
     private volatile long[] breakpoints = new long[0];
@@ -607,9 +603,6 @@ public final class Interpreter {
         if (!busy && (c.instructions > BUSY || c.counters.userInstructions > BUSY_USER)) {
             becomeBusy();
         }
-        if (busy) {
-            reportWork();
-        }
         if (nativeCpu != null) {
             nativeCpu.review();
         }
@@ -680,14 +673,6 @@ public final class Interpreter {
         if (code != null) {
             code.useHugePages();
             c.mem.useHugePages();
-        }
-    }
-
-    private void reportWork() {
-        long work = c.instructions + c.counters.nativeNanos;
-        if (work - reportedWork > WORK_TO_REPORT && c.shared.memory.file() instanceof RamFile ram) {
-            reportedWork = work;
-            ram.worked();
         }
     }
 

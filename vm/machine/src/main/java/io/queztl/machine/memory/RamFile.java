@@ -38,8 +38,6 @@ public final class RamFile implements AutoCloseable {
 
     private final Memfd file;
     private final MemorySegment ram;
-    private final HugePages hugePages;
-    private volatile Runnable onWork = () -> {};
 
     private final AtomicReference<@Nullable Runnable> settlingRequest = new AtomicReference<>();
 
@@ -85,7 +83,6 @@ public final class RamFile implements AutoCloseable {
                 live = false;
             }
         }
-        hugePages = new HugePages(ram);
     }
 
     /**
@@ -157,7 +154,6 @@ public final class RamFile implements AutoCloseable {
             }
             at = next;
         }
-        hugePages.discarded(offset, bytes);
     }
 
     /**
@@ -341,29 +337,6 @@ public final class RamFile implements AutoCloseable {
             }
         }
         return huge;
-    }
-
-    /** Sets what {@link #worked} runs; it must return at once. */
-    public void onWork(Runnable action) {
-        onWork = action;
-    }
-
-    /** Reports that a busy vCPU has run for some milliseconds, and may have touched new pages. */
-    public void worked() {
-        if (live) {
-            onWork.run();
-        }
-    }
-
-    /**
-     * Gives {@link HugePages} to the RAM that has come into use; one thread at a time. The machine
-     * may run, but RAM must not be frozen or closed meanwhile.
-     *
-     * @param own the result of {@link #open}
-     * @return false if the host has no huge pages to give
-     */
-    public boolean followUse(HostFile own, BooleanSupplier cancelled) {
-        return !live || hugePages.follow(own, cancelled);
     }
 
     private boolean zero(long page) {

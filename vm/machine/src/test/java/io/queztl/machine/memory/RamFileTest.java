@@ -170,30 +170,6 @@ class RamFileTest {
     }
 
     @Test
-    void growingUse_getsHugePagesAhead_andWhatIsGivenBackStaysFree() {
-        try (GuestMemory memory = new GuestMemory(BYTES);
-                HostFile own = file(memory).open()) {
-            RamFile file = file(memory);
-            memory.write64(PAGE, 1);
-            boolean _ = file.followUse(own, () -> false);
-            assumeTrue(file.dataBytes(0) == 2 << 20, "the host does not collapse small pages");
-            memory.write64(2 << 20, 2);
-            boolean _ = file.followUse(own, () -> false);
-            assumeTrue(
-                    file.dataBytes(0) - file.dataBytes(4 << 20) == 4 << 20,
-                    "the host has refused a huge page");
-            assertThat(file.dataBytes(4 << 20)).isBetween((long) PAGE, 16L << 20);
-
-            file.discard(4 << 20, BYTES - (4 << 20));
-
-            assertThat(file.followUse(own, () -> false)).isTrue();
-            assertThat(file.dataBytes(4 << 20)).isZero();
-            assertThat(List.of(memory.read64(PAGE), memory.read64(2 << 20)))
-                    .containsExactly(1L, 2L);
-        }
-    }
-
-    @Test
     void filledRanges_becomeHugePages_andHolesStay() {
         try (GuestMemory memory = new GuestMemory(BYTES)) {
             RamFile file = file(memory);

@@ -1,6 +1,5 @@
 package io.queztl.vmm.builder;
 
-import io.queztl.devices.virtio.balloon.VirtioBalloon;
 import io.queztl.linux.HostFile;
 import io.queztl.linux.LinuxException;
 import io.queztl.machine.memory.RamFile;
@@ -44,8 +43,6 @@ final class Saver {
     /** Excludes snapshots and trimming; it outlasts {@link #saving} while the result is open. */
     private volatile boolean migrating;
 
-    private boolean closed; // guarded by ramAtWork
-
     /** Gives up the snapshot at work. */
     private volatile Runnable giveUp = () -> {};
 
@@ -63,25 +60,7 @@ final class Saver {
                             .daemon()
                             .name("queztl-settle")
                             .start(() -> settleOnRequest(ram)));
-            if (HugePageThread.ENABLED
-                    && !board.memory.isDistributed()
-                    && !board.memory.hasUnseenWrites()) {
-                ram.onWork(new HugePageThread(ram, ramAtWork, this::keepsSmallPages)::wake);
-            }
         }
-    }
-
-    /** A huge page would fill the holes of a balloon again. */
-    private boolean keepsSmallPages() {
-        if (migrating || closed) {
-            return true;
-        }
-        for (var device : board.devices) {
-            if (device instanceof VirtioBalloon balloon && balloon.target() != 0) {
-                return true;
-            }
-        }
-        return false;
     }
 
     private void settleOnRequest(RamFile ram) {
@@ -458,7 +437,6 @@ final class Saver {
         saving.lock();
         ramAtWork.lock();
         try {
-            closed = true;
             board.closer.close();
         } finally {
             ramAtWork.unlock();
