@@ -9,10 +9,10 @@ import java.util.Map;
 import java.util.StringJoiner;
 
 /**
- * How a broker starts {@code HelperMain}. That JVM is not confined, so it gets neither the AOT
- * cache, which a guest's process has recorded, nor the user's options for VMs.
+ * How {@code HelperMain} is started. That JVM is not confined, and does not get the user's options
+ * for VMs.
  */
-final class HelperJvm {
+public final class HelperJvm {
     private static final String MODULE = "io.queztl.runner";
     private static final String MAIN = "io.queztl.runner.confine.HelperMain";
 
@@ -40,6 +40,15 @@ final class HelperJvm {
                     DemoNode.VARIABLE);
 
     private HelperJvm() {}
+
+    /** Returns a helper for this process to start itself, before it is confined. */
+    public static ProcessBuilder builder(Home home, String job) {
+        List<String> command = command(home);
+        command.add(job);
+        ProcessBuilder builder = HostProgram.builder(command, home);
+        builder.environment().keySet().retainAll(JVM_VARIABLES);
+        return builder;
+    }
 
     static List<String> environment(Home home) {
         return variables(home.environment(), JVM_VARIABLES);

@@ -5,13 +5,14 @@ import io.queztl.api.control.RelayedRequest;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.runner.cpu.TranslationWriter;
+import io.queztl.runner.gpu.GpuServices;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Does one job for a runner's broker that needs Java, and that the runner is not trusted with
- * ({@code docs/inside/confinement.md}). The broker ignores a failure.
+ * Does one job that needs Java, and that a runner is not trusted with ({@code
+ * docs/inside/confinement.md}).
  */
 public final class HelperMain {
     private HelperMain() {}
@@ -37,6 +38,7 @@ public final class HelperMain {
                             System.in,
                             System.out);
             case "translate" -> TranslationWriter.add(home, System.in);
+            case "compile" -> GpuServices.serveCompiler(home, System.in, System.out);
             default -> throw new IllegalArgumentException("unknown job " + job);
         }
     }

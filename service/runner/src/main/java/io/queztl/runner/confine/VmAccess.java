@@ -237,14 +237,8 @@ public final class VmAccess {
             rules.allowName(DELETE, vsock.socket(), "").allowName(CONNECT, vsock.socket(), "_*");
         } else if (device instanceof PortConfig port) {
             rules.allowName(DELETE, port.socket(), "");
-        } else if (device instanceof GpuConfig gpu) {
-            if (!Privileges.isStrict()) {
-                rules.allow(LIST, cache.resolve("opencl"))
-                        .allow(CHANGE, cache.resolve("opencl"), "*");
-            }
-            if (gpu.backend() == GpuConfig.Backend.CLUSTER) {
-                rules.allow(CONNECT, RuntimeFolder.of(home).path(), GpuLending.SOCKET);
-            }
+        } else if (device instanceof GpuConfig gpu && gpu.backend() == GpuConfig.Backend.CLUSTER) {
+            rules.allow(CONNECT, RuntimeFolder.of(home).path(), GpuLending.SOCKET);
         }
     }
 

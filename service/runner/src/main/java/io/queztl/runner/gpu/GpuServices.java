@@ -5,7 +5,10 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
-import io.queztl.gpu.clang.Clang;
+import io.queztl.base.process.HelperJvm;
+import io.queztl.gpu.clang.CompilerProcess;
+import io.queztl.gpu.clang.CompilerServer;
+import io.queztl.gpu.clang.OpenClCompiler;
 import io.queztl.gpu.clang.Toolchain;
 import io.queztl.gpu.opencl.Lenders;
 import io.queztl.gpu.opencl.OpenClService;
@@ -13,6 +16,8 @@ import io.queztl.guests.stock.LlvmPackages;
 import io.queztl.machine.compute.ComputeService;
 import io.queztl.vmm.config.GpuConfig;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
 import java.nio.file.Path;
 import java.util.function.Consumer;
 
@@ -32,29 +37,35 @@ public final class GpuServices {
         Toolchain tools = toolchain(home, cache, progress);
         OpenClService.Allowance allowance =
                 new OpenClService.Allowance(gpu.memoryBytes(), gpu.timePercent());
-        Path work = null;
         try {
-            Path folder = work = WorkFolder.make(cache.folder("llvm"), "build");
-            Clang clang = new Clang(tools, folder, cache.folder("opencl"));
-            Runnable clean = () -> CacheFolder.delete(folder);
+            OpenClCompiler clang = CompilerProcess.start(HelperJvm.builder(home, "compile"), tools);
             return switch (gpu.backend()) {
                 case SIMULATOR, CLUSTER ->
                         OpenClService.ofSimulator(
                                 clang,
                                 allowance,
                                 Runtime.getRuntime().availableProcessors(),
-                                lenders,
-                                clean);
-                case HOST -> OpenClService.ofHost(clang, allowance, false, clean);
+                                lenders);
+                case HOST -> OpenClService.ofHost(clang, allowance, false);
             };
         } catch (IOException e) {
-            if (work != null) {
-                CacheFolder.delete(work);
-            }
+
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
                     "cannot give the VM a GPU: %s.".formatted(CacheFolder.reason(e)),
                     e);
+        }
+    }
+
+    /** Compiles for the runner that has started this process, until that ends. */
+    public static void serveCompiler(Home home, InputStream in, OutputStream out)
+            throws IOException, InterruptedException {
+        CacheFolder cache = CacheFolder.of(home);
+        Path work = WorkFolder.make(cache.folder(LlvmPackages.FOLDER), "build");
+        try {
+            CompilerServer.serve(in, out, work, cache.folder("opencl"));
+        } finally {
+            CacheFolder.delete(work);
         }
     }
 

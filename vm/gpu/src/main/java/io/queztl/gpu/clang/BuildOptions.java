@@ -39,11 +39,23 @@ public record BuildOptions(List<String> flags, List<String> folders) {
             }
             if (word.startsWith("-I") && word.length() > 2 && folders.size() < MAX_FOLDERS) {
                 folders.add(word.substring(2));
-            } else if (word.matches("-[DU]\\w.*") || PASSED.matcher(word).matches()) {
+            } else if (isPassed(word)) {
                 flags.add(word);
             } else if (!WITHOUT_EFFECT.matcher(word).matches()) {
                 throw new IllegalArgumentException("invalid option '%s'".formatted(word));
             }
+        }
+        return new BuildOptions(flags, folders);
+    }
+
+    private static boolean isPassed(String word) {
+        return word.matches("-[DU]\\w.*") || PASSED.matcher(word).matches();
+    }
+
+    /** Returns options that another process has parsed, unless {@link #parse} would refuse them. */
+    static BuildOptions checked(List<String> flags, List<String> folders) {
+        if (folders.size() > MAX_FOLDERS || !flags.stream().allMatch(BuildOptions::isPassed)) {
+            throw new IllegalArgumentException("invalid options");
         }
         return new BuildOptions(flags, folders);
     }

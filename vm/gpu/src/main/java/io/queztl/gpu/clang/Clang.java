@@ -30,7 +30,7 @@ import java.util.stream.Stream;
  * <p>Objects and libraries are LLVM bitcode that is not optimised yet: only a whole program shows
  * which of its functions are used, and large programs use few of theirs.
  */
-public final class Clang implements AutoCloseable {
+public final class Clang implements OpenClCompiler {
     /** The extensions of OpenCL C that programs may use. */
     public static final List<String> EXTENSIONS =
             List.of(
@@ -80,14 +80,14 @@ public final class Clang implements AutoCloseable {
         shell = new ConfinedShell(tools, folder);
     }
 
-    /** Compiles a source to an object. */
+    @Override
     public Build compile(Source source) {
         return frontEnd(
                 source,
                 "-finclude-default-header -fdeclare-opencl-builtins -cl-kernel-arg-info -O2 -disable-llvm-passes -emit-llvm-bc");
     }
 
-    /** Expands a source's macros and headers, for another compiler. */
+    @Override
     public Build preprocess(Source source) {
         return frontEnd(source, "-E -P");
     }
@@ -177,7 +177,7 @@ public final class Clang implements AutoCloseable {
                 .toList();
     }
 
-    /** Links objects and libraries to a library, or to SPIR-V. */
+    @Override
     public Build link(List<byte[]> objects, boolean library) {
         return cached(
                 library ? "library" : "SPIR-V",
@@ -273,7 +273,6 @@ public final class Clang implements AutoCloseable {
         return new ArrayList<>(List.of(line.split(" ")));
     }
 
-    /** Ends the confined process, and a build that is in progress. */
     @Override
     public void close() {
         shell.close();

@@ -1,7 +1,7 @@
 package io.queztl.gpu.opencl;
 
 import io.queztl.gpu.clang.Build;
-import io.queztl.gpu.clang.Clang;
+import io.queztl.gpu.clang.OpenClCompiler;
 import io.queztl.gpu.clang.Source;
 import java.lang.foreign.MemorySegment;
 import java.util.List;
@@ -18,10 +18,10 @@ interface Device extends AutoCloseable {
     DeviceInfo info();
 
     /** Compiles a source to an object. */
-    Build compile(Clang clang, Source source);
+    Build compile(OpenClCompiler clang, Source source);
 
     /** Links objects and libraries to a library or an executable. */
-    Build link(Clang clang, List<byte[]> objects, boolean library);
+    Build link(OpenClCompiler clang, List<byte[]> objects, boolean library);
 
     /**
      * Allocates a buffer of zeros.

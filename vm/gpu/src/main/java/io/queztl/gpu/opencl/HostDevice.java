@@ -4,6 +4,7 @@ import static io.queztl.gpu.opencl.HostCalls.array;
 
 import io.queztl.gpu.clang.Build;
 import io.queztl.gpu.clang.Clang;
+import io.queztl.gpu.clang.OpenClCompiler;
 import io.queztl.gpu.clang.Source;
 import io.queztl.linux.OpenClLibrary;
 import java.io.ByteArrayOutputStream;
@@ -89,7 +90,7 @@ final class HostDevice implements Device {
 
     /** The text begins with a comment that has the options which the driver must get, too. */
     @Override
-    public Build compile(Clang clang, Source source) {
+    public Build compile(OpenClCompiler clang, Source source) {
         Build text = clang.preprocess(source);
         if (text.code().length == 0) {
             return text;
@@ -106,7 +107,7 @@ final class HostDevice implements Device {
     }
 
     @Override
-    public Build link(Clang clang, List<byte[]> objects, boolean library) {
+    public Build link(OpenClCompiler clang, List<byte[]> objects, boolean library) {
         return Build.of("", join(objects, '\0'));
     }
 

@@ -1,6 +1,6 @@
 package io.queztl.gpu.opencl;
 
-import io.queztl.gpu.clang.Clang;
+import io.queztl.gpu.clang.OpenClCompiler;
 import io.queztl.gpu.device.GpuException;
 import io.queztl.gpu.device.Limits;
 import io.queztl.machine.compute.ComputeService;
@@ -43,12 +43,11 @@ public final class OpenClService implements ComputeService {
 
     private final Device device;
     private final Lenders lenders;
-    private final @Nullable Clang clang;
+    private final @Nullable OpenClCompiler clang;
     private final Requests requests;
     private final Budget memory;
     private final Budget heap = new Budget(HEAP_BYTES, Status.OUT_OF_HOST_MEMORY);
     private final int timePercent;
-    private final Runnable whenClosed;
     private final ExecutorService workers =
             Executors.newCachedThreadPool(
                     Thread.ofPlatform().daemon().name("queztl-opencl").factory());
@@ -77,15 +76,10 @@ public final class OpenClService implements ComputeService {
     public record Allowance(long memoryBytes, int timePercent) {}
 
     private OpenClService(
-            Device device,
-            @Nullable Clang clang,
-            Lenders lenders,
-            Allowance allowance,
-            Runnable whenClosed) {
+            Device device, @Nullable OpenClCompiler clang, Lenders lenders, Allowance allowance) {
         this.device = device;
         this.lenders = lenders;
         this.clang = clang;
-        this.whenClosed = whenClosed;
         requests = new Requests(clang);
         memory = new Budget(allowance.memoryBytes, Status.ALLOCATION_FAILURE);
         timePercent = allowance.timePercent;
@@ -96,16 +90,11 @@ public final class OpenClService implements ComputeService {
      *
      * @param clang is closed with the service
      * @param threads how many of the host's threads run a kernel
-     * @param whenClosed runs last when the service is closed
      */
     public static OpenClService ofSimulator(
-            Clang clang, Allowance allowance, int threads, Lenders lenders, Runnable whenClosed) {
+            OpenClCompiler clang, Allowance allowance, int threads, Lenders lenders) {
         return new OpenClService(
-                new SimulatedDevice(allowance.memoryBytes, threads),
-                clang,
-                lenders,
-                allowance,
-                whenClosed);
+                new SimulatedDevice(allowance.memoryBytes, threads), clang, lenders, allowance);
     }
 
     /**
@@ -116,16 +105,14 @@ public final class OpenClService implements ComputeService {
      *     for tests only
      * @throws IOException if the host has no such device
      */
-    public static OpenClService ofHost(
-            Clang clang, Allowance allowance, boolean allowCpu, Runnable whenClosed)
+    public static OpenClService ofHost(OpenClCompiler clang, Allowance allowance, boolean allowCpu)
             throws IOException {
         try {
             return new OpenClService(
                     HostDevice.open(allowance.memoryBytes, allowCpu),
                     clang,
                     Lenders.NONE,
-                    allowance,
-                    whenClosed);
+                    allowance);
         } catch (IOException e) {
             clang.close();
             throw e;
@@ -138,8 +125,7 @@ public final class OpenClService implements ComputeService {
                 new SimulatedDevice(memoryBytes, threads),
                 null,
                 Lenders.NONE,
-                new Allowance(memoryBytes, 100),
-                () -> {});
+                new Allowance(memoryBytes, 100));
     }
 
     // ---- for devices
@@ -438,6 +424,5 @@ public final class OpenClService implements ComputeService {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
-        whenClosed.run();
     }
 }

@@ -1,7 +1,7 @@
 package io.queztl.gpu.opencl;
 
 import io.queztl.gpu.clang.Build;
-import io.queztl.gpu.clang.Clang;
+import io.queztl.gpu.clang.OpenClCompiler;
 import io.queztl.gpu.clang.Source;
 import java.io.EOFException;
 import java.io.IOException;
@@ -48,12 +48,12 @@ final class RemoteDevice implements Device {
     }
 
     @Override
-    public Build compile(Clang clang, Source source) {
+    public Build compile(OpenClCompiler clang, Source source) {
         return local.compile(clang, source);
     }
 
     @Override
-    public Build link(Clang clang, List<byte[]> objects, boolean library) {
+    public Build link(OpenClCompiler clang, List<byte[]> objects, boolean library) {
         return local.link(clang, objects, library);
     }
 

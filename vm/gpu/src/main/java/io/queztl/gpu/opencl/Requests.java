@@ -2,7 +2,7 @@ package io.queztl.gpu.opencl;
 
 import io.queztl.gpu.clang.Build;
 import io.queztl.gpu.clang.BuildOptions;
-import io.queztl.gpu.clang.Clang;
+import io.queztl.gpu.clang.OpenClCompiler;
 import io.queztl.gpu.clang.Source;
 import io.queztl.gpu.opencl.Device.Binding;
 import java.lang.foreign.MemorySegment;
@@ -23,12 +23,12 @@ final class Requests {
     private static final int MAX_OBJECTS = 1024;
     static final int POINTER = 0, LOCAL = 1, VALUE = 2;
 
-    private final @Nullable Clang clang;
+    private final @Nullable OpenClCompiler clang;
 
     /**
      * @param clang null for a lender, which gets executables only
      */
-    Requests(@Nullable Clang clang) {
+    Requests(@Nullable OpenClCompiler clang) {
         this.clang = clang;
     }
 
@@ -71,7 +71,7 @@ final class Requests {
         return Message.success();
     }
 
-    private Clang clang() {
+    private OpenClCompiler clang() {
         if (clang == null) {
             throw new Refusal(Status.INVALID_OPERATION, "");
         }

@@ -6,6 +6,7 @@ import io.queztl.gpu.Program;
 import io.queztl.gpu.Simulator;
 import io.queztl.gpu.clang.Build;
 import io.queztl.gpu.clang.Clang;
+import io.queztl.gpu.clang.OpenClCompiler;
 import io.queztl.gpu.clang.Source;
 import io.queztl.gpu.device.Argument;
 import io.queztl.gpu.device.DeviceMemory;
@@ -44,12 +45,12 @@ final class SimulatedDevice implements Device {
     }
 
     @Override
-    public Build compile(Clang clang, Source source) {
+    public Build compile(OpenClCompiler clang, Source source) {
         return clang.compile(source);
     }
 
     @Override
-    public Build link(Clang clang, List<byte[]> objects, boolean library) {
+    public Build link(OpenClCompiler clang, List<byte[]> objects, boolean library) {
         return clang.link(objects, library);
     }
 

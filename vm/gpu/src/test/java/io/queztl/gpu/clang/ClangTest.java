@@ -104,6 +104,28 @@ class ClangTest {
     }
 
     @Test
+    void forgedRequestOfARunner_reachesNeitherClangNorTheCache() throws IOException {
+        Path cache = newFolder();
+        try (Clang clang = new Clang(tools(), newFolder(), cache)) {
+            for (String flag : List.of("-load", "-DA\0-DB", "-DA\n-load")) {
+                assertThat(CompilerServer.build(clang, request(flag)).log())
+                        .contains("the host cannot compile");
+            }
+            assertThat(CompilerServer.build(clang, new BuildMessage()).hasFailed()).isTrue();
+            assertThat(cache).isEmptyDirectory();
+            assertThat(CompilerServer.build(clang, request("-DA")).code()).isNotEmpty();
+            assertThat(cache).isNotEmptyDirectory();
+        }
+    }
+
+    private static BuildMessage request(String flag) {
+        BuildOptions options = new BuildOptions(List.of(flag), List.of());
+        return new BuildMessage()
+                .add("COMPILE")
+                .add(new Source(options, "/", new byte[0], new TreeMap<>(), new TreeSet<>()));
+    }
+
+    @Test
     void secondBuild_needsNoCompiler_unlessTheCacheIsDamaged() throws IOException {
         Path cache = newFolder();
         Source source = source("kernel void k(global int *x) { *x = N; }", "-DN=1");

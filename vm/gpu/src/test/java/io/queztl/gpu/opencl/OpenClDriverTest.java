@@ -90,9 +90,7 @@ class OpenClDriverTest {
                 Files.exists(Path.of("/etc/OpenCL/vendors/pocl.icd")), "PoCL is not installed");
         OpenClService.Allowance allowance = new OpenClService.Allowance(TestGpu.MEMORY, 100);
         try (TestGpu gpu =
-                new TestGpu(
-                        OpenClService.ofHost(TestGpu.clang(folder), allowance, true, () -> {}),
-                        folder)) {
+                new TestGpu(OpenClService.ofHost(TestGpu.clang(folder), allowance, true), folder)) {
             assertThat(gpu.run("/usr/bin/python3", PROGRAM).text())
                     .doesNotContain("simulator")
                     .endsWith("\nall right\n");

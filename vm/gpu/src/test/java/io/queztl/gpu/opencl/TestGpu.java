@@ -54,11 +54,7 @@ final class TestGpu implements AutoCloseable {
 
     static OpenClService simulator(Path folder, long memory, int timePercent) throws IOException {
         return OpenClService.ofSimulator(
-                clang(folder),
-                new OpenClService.Allowance(memory, timePercent),
-                2,
-                Lenders.NONE,
-                () -> {});
+                clang(folder), new OpenClService.Allowance(memory, timePercent), 2, Lenders.NONE);
     }
 
     private void accept() {
