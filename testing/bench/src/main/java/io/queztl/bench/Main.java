@@ -387,13 +387,7 @@ public final class Main {
         }
         progress("one run for the AOT cache");
         long start = System.currentTimeMillis();
-        Contestant.QUEZTL.run(
-                new Machine(kernel, bootInitrd),
-                null,
-                BOOT_LIMIT_SECONDS,
-                new Measurements(),
-                p -> {},
-                line -> {});
+        Tool.run(List.of("./queztl", "run", "--exec", "true"));
         Path aot = cache.folder("aot");
         for (int i = 0; isAtWork(aot, start); i++) {
             if (i == AOT_LIMIT_SECONDS) {

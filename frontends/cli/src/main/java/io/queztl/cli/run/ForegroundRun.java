@@ -4,6 +4,7 @@ import io.queztl.api.RestoreOptions;
 import io.queztl.api.VmDefinition;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
+import io.queztl.base.process.AotCache;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.Progress;
 import io.queztl.cli.common.SnapshotFolder;
@@ -52,6 +53,8 @@ public final class ForegroundRun {
             AotTraining.load(RestoreRun.class, RestoreOptions.class, SnapshotFolder.class);
             AotTraining.load(Nodes.class, MemberFile.class, Table.class);
             AotTraining.load(LocalNode.class, Launcher.class, StartQueue.class, PoolClient.class);
+        } else {
+            AotCache.makeAfterThisRun(home);
         }
         return new VmRunner(
                         home, vm.spec(), io, notice == null ? listener : notice.listener(listener))

@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The JVM's cache of loaded classes and profiles, with which a VM starts in two thirds of the time.
- * The script {@code queztl} builds it after a foreground run. For users who only start background
- * VMs, as Docker's clients and the library do, this class starts a training run.
+ * The script {@code queztl} builds it after a training run, which this class starts: a user's guest
+ * that took over a recording JVM could plant code in all commands.
  */
 public final class AotCache {
     /** The system property in which the script names the cache, which may not exist yet. */
@@ -48,14 +48,18 @@ public final class AotCache {
 
     /**
      * Runs the smallest VM at low priority, invisible to other commands. The script builds the
-     * cache after that run. Arguments: the script, the delay.
+     * cache after that run. Arguments: the script, the delay, a process whose exit ends the delay
+     * or 0, and the claim, which is gone if the user has deleted the cache.
      */
     private static final String TRAIN_BY_SCRIPT =
             """
-            sleep $1
-            folder=$(mktemp -d) || exit
-            XDG_RUNTIME_DIR=$folder nice -n 19 "$0" run -m 128M --exec true
-            rm -rf "$folder"
+            (
+                left=$1
+                while [ $((left -= 1)) -ge 0 ] && kill -0 $2; do sleep 1; done
+                [ -e "$3" ] && folder=$(mktemp -d) || exit
+                XDG_RUNTIME_DIR=$folder nice -n 19 "$0" run -m 128M --exec true
+                rm -rf "$folder"
+            ) &
             """;
 
     /**
@@ -211,10 +215,17 @@ public final class AotCache {
 
     /** Starts a training run unless the cache exists or is being built. Returns at once. */
     public static void make(Home home) {
-        make(home, DELAY_SECONDS);
+        make(home, DELAY_SECONDS, 0);
     }
 
-    static void make(Home home, int delaySeconds) {
+    /** Like {@link #make(Home)}, for a VM in this process, which is not confined yet. */
+    public static void makeAfterThisRun(Home home) {
+        if (System.getProperty(FILE) != null) {
+            make(home, DELAY_SECONDS, ProcessHandle.current().pid());
+        }
+    }
+
+    static void make(Home home, int delaySeconds, long awaitedPid) {
         String file = System.getProperty(FILE);
         String script = System.getProperty(SCRIPT);
         try {
@@ -222,7 +233,14 @@ public final class AotCache {
                 if (claim(Path.of(file))) {
                     start(
                             HostProgram.builder(
-                                    List.of("sh", "-c", TRAIN_BY_SCRIPT, script, "" + delaySeconds),
+                                    List.of(
+                                            "sh",
+                                            "-c",
+                                            TRAIN_BY_SCRIPT,
+                                            script,
+                                            "" + delaySeconds,
+                                            "" + awaitedPid,
+                                            file + ".begun"),
                                     home));
                 }
             } else if (!QueztlProgram.isMainModule()) {

@@ -52,8 +52,8 @@ class AotCacheTest {
         Files.writeString(script, "#!/bin/sh\necho \"$XDG_RUNTIME_DIR $@\" >>%s\n".formatted(said));
         Files.setPosixFilePermissions(script, PosixFilePermissions.fromString("rwx------"));
         System.setProperty("queztl.script", script.toString());
-        AotCache.make(new Home(System.getenv()), 0);
-        AotCache.make(new Home(System.getenv()), 0);
+        AotCache.make(new Home(System.getenv()), 0, 0);
+        AotCache.make(new Home(System.getenv()), 0, 0);
         while (!Files.exists(said) || Files.size(said) == 0) {
             Thread.sleep(10);
         }
