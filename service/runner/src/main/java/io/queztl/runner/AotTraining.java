@@ -42,7 +42,7 @@ public final class AotTraining {
         try {
             Files.createFile(Path.of(System.getProperty(QueztlProgram.TRAINING)));
         } catch (IOException e) {
-            // The next run records again.
+            // A later training run records again.
         }
     }
 }

@@ -49,7 +49,6 @@ public final class GpuServices {
                 case HOST -> OpenClService.ofHost(clang, allowance, false);
             };
         } catch (IOException e) {
-
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
                     "cannot give the VM a GPU: %s.".formatted(CacheFolder.reason(e)),
