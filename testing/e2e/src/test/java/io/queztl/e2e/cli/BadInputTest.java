@@ -94,7 +94,9 @@ class BadInputTest {
 
     private static Set<Path> temporaryFiles() throws IOException {
         try (Stream<Path> files = Files.list(Path.of(System.getProperty("java.io.tmpdir")))) {
-            return files.filter(f -> String.valueOf(f.getFileName()).startsWith("queztl-"))
+            // queztl-UID is the runtime folder, which a user's first VM creates.
+            return files.filter(
+                            f -> String.valueOf(f.getFileName()).matches("queztl-(?!\\d{1,10}$).*"))
                     .collect(Collectors.toSet());
         }
     }
