@@ -6,6 +6,7 @@ import io.queztl.linux.Tap;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Semaphore;
@@ -62,11 +63,20 @@ public final class TapNetwork implements NetworkBackend {
             throws IOException {
         List<Tap> taps = new ArrayList<>();
         try {
-            taps.add(first(name, count > 1));
+            String toJoin = bridge;
+            try {
+                taps.add(first(name, count > 1));
+            } catch (LinuxException e) {
+                if (e.errno() != EPERM || !name.isEmpty() || bridge == null || count > 1) {
+                    throw e;
+                }
+                taps.add(freePort(bridge));
+                toJoin = null;
+            }
             while (taps.size() < count) {
                 taps.add(Tap.open(taps.getFirst().name(), true));
             }
-            prepare(taps.getFirst().name(), bridge, mtu);
+            prepare(taps.getFirst().name(), toJoin, mtu);
             if (address != null) {
                 setAddress(taps.getFirst().name(), address);
             }
@@ -89,6 +99,23 @@ public final class TapNetwork implements NetworkBackend {
             }
             return Tap.open(name, true); // it was made for several
         }
+    }
+
+    /** Opens one of the interfaces that root has put into a bridge for users without privileges. */
+    private static Tap freePort(String bridge) throws IOException {
+        String[] ports = Path.of("/sys/class/net", bridge, "brif").toFile().list();
+        for (String port : ports == null ? List.<String>of() : List.of(ports)) {
+            try {
+                if (port.startsWith("queztl")) {
+                    return Tap.open(port, false);
+                }
+            } catch (LinuxException e) {
+                // It is in use, or another user's.
+            }
+        }
+        throw new IOException(
+                "permission denied for a new TAP interface, and the bridge %1$s has no free one; as root, run 'ip tuntap add dev queztlN mode tap user USER' and 'ip link set queztlN master %1$s up'"
+                        .formatted(bridge));
     }
 
     private static void prepare(String name, @Nullable String bridge, int mtu) throws IOException {
