@@ -2,8 +2,6 @@ package io.queztl.node.serve;
 
 import io.queztl.api.Node;
 import io.queztl.api.cluster.ClusterStatus;
-import io.queztl.api.cluster.Invitations;
-import io.queztl.api.cluster.NodeAddress;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.DataFolder;
@@ -15,10 +13,7 @@ import io.queztl.store.vm.StoredVm;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
-import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -40,11 +35,9 @@ public final class ServedNode {
     private final ServeOptions options;
     private final Consumer<String> log;
     private final Marks marks;
-    private final PeerPort peers;
+    private final Enrolment enrolment;
     private final CountDownLatch stop = new CountDownLatch(1);
-    private @Nullable SmallServer listener;
-    private boolean peersCompared;
-    private volatile boolean joining;
+
     private volatile boolean ready;
 
     /** Creates a node, and starts nothing yet. */
@@ -53,9 +46,16 @@ public final class ServedNode {
         this.options = options;
         this.log = log;
         local = new LocalNode(home);
-        peers = new PeerPort(home, options.secret());
         try {
             marks = new Marks(home);
+            enrolment =
+                    new Enrolment(
+                            home,
+                            options.name(),
+                            options.address(),
+                            options.peers(),
+                            options.secret(),
+                            log);
         } catch (IOException e) {
             throw DataFolder.refused(DataFolder.of(home), "cannot store this node's files", e);
         }
@@ -68,15 +68,12 @@ public final class ServedNode {
 
     /** Serves until {@link #stop} is called. */
     public void run() throws IOException, InterruptedException {
-        try (ChildDaemon daemon = new ChildDaemon(home, options.daemonArguments(), log);
+        try (enrolment;
+                ChildDaemon daemon = new ChildDaemon(home, options.daemonArguments(), log);
                 SmallServer _ = probes(daemon)) {
             daemon.start();
             serve();
             new NodeStop(local, options, marks, log).run();
-        } finally {
-            if (listener != null) {
-                listener.close();
-            }
         }
         log.accept("this node has stopped.");
     }
@@ -107,50 +104,17 @@ public final class ServedNode {
     /** Does what is due, and returns why the node is not ready, or null. */
     private @Nullable String pass() throws InterruptedException {
         try {
-            if (listener == null) {
-                // A container's own name may resolve only after a while.
-                listener = peers.listen(options.address(), new Service());
+            if (!MemberFile.exists(home)) {
+                ready = false;
             }
-            if (!MemberFile.exists(home) && enter() instanceof String obstacle) {
-                return obstacle;
-            }
-            return resume();
+            return enrolment.advance() instanceof String obstacle ? obstacle : resume();
         } catch (IOException | CommandException e) {
             return String.valueOf(e.getMessage());
         }
     }
 
-    private @Nullable String enter() throws IOException, InterruptedException {
-        ready = false;
-        List<Formation.Answer> answers = peers.ask(options.peers());
-        switch (Formation.next(options.address(), standing(), answers)) {
-            case Formation.Wait(String reason) -> {
-                return reason + ".";
-            }
-            case Formation.Found() -> {
-                log.accept("no peer has been in a cluster; creating one.");
-                local.cluster().init(options.name(), options.address());
-            }
-            case Formation.Join(List<NodeAddress> members) ->
-                    join(members.get(ThreadLocalRandom.current().nextInt(members.size())));
-        }
-        peersCompared = true;
-        return null;
-    }
-
-    private void join(NodeAddress member) throws InterruptedException {
-        joining = true;
-        try {
-            String token = peers.at(member).invite(options.name(), options.address());
-            local.cluster().join(token, options.name(), options.address(), log);
-        } finally {
-            joining = false;
-        }
-    }
-
     /** Undoes what the last stop has done. */
     private @Nullable String resume() throws IOException, InterruptedException {
-        marks.set(Marks.MEMBER);
         startStoppedVms();
         ClusterStatus status = local.cluster().status();
         if (status == null || !status.quorum()) {
@@ -160,10 +124,7 @@ public final class ServedNode {
             local.migrations().undrain(status.self());
             marks.clear(Marks.DRAINED);
         }
-        if (!peersCompared) {
-            peersCompared = true;
-            Thread.startVirtualThread(() -> reportOtherClusters(status.id()));
-        }
+        enrolment.comparePeers(status.id());
         return null;
     }
 
@@ -185,41 +146,6 @@ public final class ServedNode {
                 log.accept("cannot start VM %s again: %s".formatted(id, e.getMessage()));
             }
             marks.clear(Marks.STOPPED + id);
-        }
-    }
-
-    /** Volumes from two installations may have been mixed. */
-    private void reportOtherClusters(String own) {
-        try {
-            Map<String, List<NodeAddress>> others = Formation.clusters(peers.ask(options.peers()));
-            others.remove(own);
-            if (!others.isEmpty()) {
-                log.accept(
-                        "the peers at %s are in another cluster; run 'queztl cluster leave --force' on the nodes that should change theirs."
-                                .formatted(others.values()));
-            }
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
-    }
-
-    private PeerService.Standing standing() {
-        // Read first: a join that ends in between has then written the member file.
-        boolean bound = joining || marks.has(Marks.MEMBER);
-        MemberFile member = MemberFile.read(home);
-        return new PeerService.Standing(
-                member == null ? null : member.cluster(), bound, options.peers().getFirst());
-    }
-
-    private final class Service implements PeerService {
-        @Override
-        public Standing standing() {
-            return ServedNode.this.standing();
-        }
-
-        @Override
-        public String invite(String name, NodeAddress address) throws InterruptedException {
-            return new DaemonClient(home).service(Invitations.class).invite(name, address);
         }
     }
 }
