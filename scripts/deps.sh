@@ -95,6 +95,7 @@ long fish fish
 long npm npm
 long dockerd docker.io
 long numactl numactl
+long newuidmap uidmap
 long clpeak clpeak
 long hashcat hashcat
 long piglit piglit

@@ -24,6 +24,8 @@ module io.queztl.cli {
             info.picocli;
     opens io.queztl.cli.access to
             info.picocli;
+    opens io.queztl.cli.appliance to
+            info.picocli;
     opens io.queztl.cli.backup to
             info.picocli;
     opens io.queztl.cli.cluster to

@@ -12,6 +12,7 @@ module io.queztl.api {
 
     exports io.queztl.api;
     exports io.queztl.api.access;
+    exports io.queztl.api.appliance;
     exports io.queztl.api.backup;
     exports io.queztl.api.cluster;
     exports io.queztl.api.control;

@@ -14,6 +14,7 @@ module io.queztl.node {
     requires java.net.http;
 
     exports io.queztl.node;
+    exports io.queztl.node.appliance;
     exports io.queztl.node.link;
     exports io.queztl.node.migration;
     exports io.queztl.node.remote;

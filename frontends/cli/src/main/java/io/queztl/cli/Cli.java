@@ -9,6 +9,7 @@ import io.queztl.cli.access.AuditCommand;
 import io.queztl.cli.access.RemoteChoice;
 import io.queztl.cli.access.RemoteCommands;
 import io.queztl.cli.access.TokenCommands;
+import io.queztl.cli.appliance.ApplianceCommands;
 import io.queztl.cli.backup.BackupCommands;
 import io.queztl.cli.cluster.ClusterCommands;
 import io.queztl.cli.common.CommandGroup;
@@ -174,6 +175,7 @@ public final class Cli extends CommandGroup {
             case "backup" -> BackupCommands.line(home, io);
             case "remote" -> RemoteCommands.line(home, io);
             case "token" -> TokenCommands.line(home, io);
+            case "appliance" -> ApplianceCommands.line(home, io);
             case "audit" -> new CommandLine(new AuditCommand(home, io));
             case "pool" -> PoolCommand.line(home, io);
             case "daemon" -> new CommandLine(new DaemonCommand(home, io));

@@ -1,5 +1,6 @@
 package io.queztl.daemon;
 
+import io.queztl.api.access.AccessService;
 import io.queztl.api.access.TokenInfo;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
@@ -38,10 +39,12 @@ final class Access {
     private final String token;
     private final AccessStore store;
     private final Auditor auditor;
+    private final LoginCode loginCode;
 
     private Access(String token, AccessStore store) {
         this.store = store;
         auditor = new Auditor(store.log());
+        loginCode = new LoginCode(store);
         this.token = token;
     }
 
@@ -89,6 +92,27 @@ final class Access {
 
     Auditor auditor() {
         return auditor;
+    }
+
+    LoginCode loginCode() {
+        return loginCode;
+    }
+
+    /** Returns a token for the {@link LoginCode} that a request has in place of one. */
+    AccessService.NewToken logIn(Exchange exchange)
+            throws Problem, IOException, InterruptedException {
+        if (given(exchange.request()) instanceof String code
+                && loginCode.redeem(code) instanceof AccessService.NewToken made) {
+            auditor.done(exchange.caller(), "access.login", made.token().name());
+            return made;
+        }
+        Problem refusal =
+                new Problem(
+                        401,
+                        "the login code is wrong or used; type the one on the appliance's console, or a token.");
+        auditor.failed(exchange.caller(), "access.login", "", refusal);
+        exchange.header("WWW-Authenticate", "Bearer");
+        throw refusal;
     }
 
     Caller identify(Request request) {

@@ -10,7 +10,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Map;
 
-/** {@code /v1/whoami}, {@code /v1/tokens} and {@code /v1/audit}. */
+/** {@code /v1/login}, {@code /v1/whoami}, {@code /v1/tokens} and {@code /v1/audit}. */
 final class AccessRoutes {
     private static final int ENTRIES = 100;
 
@@ -22,8 +22,14 @@ final class AccessRoutes {
         json = RpcJson.of(home);
     }
 
-    static void addTo(Router router, AccessService store, Home home) {
-        AccessRoutes all = new AccessRoutes(store, home);
+    static void addTo(Router router, Access access, Home home) {
+        AccessRoutes all = new AccessRoutes(access.store(), home);
+        router.addOpenPost(
+                "/v1/login",
+                exchange -> {
+                    exchange.header("Cache-Control", "no-store");
+                    exchange.json(201, all.json.write(access.logIn(exchange)));
+                });
         router.add(Role.VIEWER, "GET", "/v1/whoami", AccessRoutes::whoAmI);
         router.add(Role.ADMIN, "GET", "/v1/tokens", all::list);
         router.add(Role.ADMIN, "POST", "/v1/tokens", all::create);

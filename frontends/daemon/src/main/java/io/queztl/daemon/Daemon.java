@@ -4,6 +4,7 @@ import io.queztl.api.DaemonService;
 import io.queztl.api.Node;
 import io.queztl.api.access.AccessService;
 import io.queztl.api.access.Role;
+import io.queztl.api.appliance.ApplianceService;
 import io.queztl.api.request.Limit;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
@@ -13,6 +14,8 @@ import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.AotCache;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.base.process.ShutdownHook;
+import io.queztl.base.tls.PemKeys;
+import io.queztl.base.tls.ServerCertificate;
 import io.queztl.cluster.ClusterHost;
 import io.queztl.docker.DockerService;
 import io.queztl.node.Launcher;
@@ -142,16 +145,19 @@ public final class Daemon implements DaemonService {
         LocalNode node =
                 new LocalNode(home, new Launcher(home).withStandby(), starts, Supervision.NONE);
         DaemonPart part = new DaemonPart();
+        Appliance appliance = Appliance.of(home, access, log::write);
+        ApplianceService systems = new ApplianceCalls(appliance, part);
         ClusterHost cluster =
                 new ClusterHost(
                         node,
                         joined -> {
                             AotCache.makeForMember(home);
+                            joined.peerServer().add(ApplianceService.class, systems);
                             return List.of(part.join(joined), access.store().join(joined));
                         },
                         log::write);
         Router router = router(access, cluster.node(), node, part, tasks, server);
-        RpcSocket.addTo(router, server, home, access.store(), cluster.failovers());
+        RpcSocket.addTo(router, server, home, access.store(), cluster.failovers(), systems);
         router.add(
                 Role.ADMIN,
                 "POST",
@@ -199,6 +205,13 @@ public final class Daemon implements DaemonService {
                 log.write(
                         "listening on %s for clients with the token; 'queztl web' prints the URL and the token."
                                 .formatted(listeners.url()));
+                if (appliance != null && options.certificate() instanceof Path certificate) {
+                    appliance.start(
+                            cluster.node().cluster(),
+                            address,
+                            ServerCertificate.fingerprint(
+                                    PemKeys.read(certificate, options.key())));
+                }
             }
             if (training != null) {
                 training.run(socket);
@@ -281,7 +294,7 @@ public final class Daemon implements DaemonService {
         StoreRoutes.addTo(router, tasks);
         SnapshotRoutes.addTo(router, tasks);
         BackupRoutes.addTo(router, local.home(), tasks);
-        AccessRoutes.addTo(router, access.store(), local.home());
+        AccessRoutes.addTo(router, access, local.home());
         FileRoutes.addTo(router);
         SnapshotFileRoutes.addTo(router, local.home(), access.auditor());
         EventStream.addTo(router, node);

@@ -20,7 +20,7 @@ final class Permissions {
                     """
                     vm.resolve vm.find vm.get vm.inspect vm.list vm.usage vm.await vm.watch stream.logs
                     control.info control.statistics control.traffic control.nodes
-                    snapshot.list snapshot.inspect image.list image.debian backup.schedules
+                    snapshot.list snapshot.inspect image.list image.debian backup.schedules appliance.status
                     network.list network.damaged network.find network.get network.members
                     network.referenced network.unused group.list group.get group.definition
                     volume.list volume.find volume.get volume.users volume.unused volume.elsewhere
@@ -29,7 +29,8 @@ final class Permissions {
 
     /** Further calls that change nothing. */
     private static final Set<String> READING =
-            words("access.tokens access.audit backup.list backup.verify control.display");
+            words(
+                    "access.tokens access.audit backup.list backup.verify control.display appliance.log");
 
     /**
      * An operator's, with any arguments. Not deleting or renaming a volume: a folder, in which a

@@ -69,6 +69,11 @@ final class Router extends Handler.Abstract {
         add("GET", path, null, action);
     }
 
+    /** Adds a POST route that checks its caller itself. */
+    void addOpenPost(String path, Action action) {
+        add("POST", path, null, action);
+    }
+
     private void add(String method, String path, @Nullable Role role, Action action) {
         String pattern =
                 PARAMETER

@@ -3,6 +3,7 @@ package io.queztl.daemon;
 import io.queztl.api.Node;
 import io.queztl.api.access.AccessService;
 import io.queztl.api.access.Role;
+import io.queztl.api.appliance.ApplianceService;
 import io.queztl.api.cluster.FailoverService;
 import io.queztl.api.rpc.MessagePipe;
 import io.queztl.api.rpc.RpcServer;
@@ -35,7 +36,8 @@ public final class RpcSocket implements Session.Listener {
             Server jetty,
             Home home,
             AccessService access,
-            FailoverService failovers) {
+            FailoverService failovers,
+            ApplianceService systems) {
         ServerWebSocketContainer container = ServerWebSocketContainer.ensure(jetty);
         router.add(
                 Role.VIEWER,
@@ -48,6 +50,9 @@ public final class RpcSocket implements Session.Listener {
                     server.add(
                             FailoverService.class,
                             exchange.guarded(FailoverService.class, failovers));
+                    server.add(
+                            ApplianceService.class,
+                            exchange.guarded(ApplianceService.class, systems));
                     SocketRoutes.upgrade(container, exchange, new RpcSocket(server));
                 });
     }

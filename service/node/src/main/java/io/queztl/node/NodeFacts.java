@@ -33,6 +33,7 @@ public final class NodeFacts implements HostFacts {
     private final Path folder;
     private final @Nullable StoredVm vm;
     private final boolean unfenced;
+    private final List<String> sharedBridges;
     private final List<String> shared;
 
     private NodeFacts(
@@ -42,6 +43,11 @@ public final class NodeFacts implements HostFacts {
             PlacementSpec placement,
             List<String> shared) {
         networks = NetworkStore.of(home);
+        sharedBridges =
+                List.of(
+                        home.environment()
+                                .getOrDefault("QUEZTL_SHARED_BRIDGES", "")
+                                .split(",", -1));
         this.folder = folder;
         this.vm = vm;
         unfenced = placement.ha() == PlacementSpec.Ha.UNFENCED;
@@ -108,7 +114,8 @@ public final class NodeFacts implements HostFacts {
 
     @Override
     public boolean isClusterBridge(String name) {
-        return networks.list().stream().anyMatch(network -> name.equals(network.bridge()));
+        return sharedBridges.contains(name)
+                || networks.list().stream().anyMatch(network -> name.equals(network.bridge()));
     }
 
     @Override

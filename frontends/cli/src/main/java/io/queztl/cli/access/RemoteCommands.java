@@ -37,6 +37,8 @@ import picocli.CommandLine.Parameters;
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND")
 public final class RemoteCommands extends CommandGroup {
+    private static final String LOGIN_CODE = "(?i)[a-z2-9]{4}(-?[a-z2-9]{4}){3}";
+
     private RemoteCommands() {}
 
     /** The command with its subcommands. */
@@ -69,7 +71,7 @@ public final class RemoteCommands extends CommandGroup {
                 names = "--token",
                 paramLabel = "TOKEN",
                 description =
-                        "from 'queztl token create' (default: a line of standard input, which other users cannot see)")
+                        "from 'queztl token create', or an appliance's login code (default: a line of standard input, which other users cannot see)")
         private @Nullable String token;
 
         @Option(
@@ -104,6 +106,14 @@ public final class RemoteCommands extends CommandGroup {
                             fingerprint == null
                                     ? null
                                     : fingerprint.replace(":", "").toLowerCase(Locale.ROOT));
+            if (remote.token().matches(LOGIN_CODE)) {
+                remote =
+                        new Remote(
+                                remote.url(),
+                                new RemoteClient(home, name, remote).logIn(),
+                                remote.fingerprint());
+                remotes.put(name, remote); // at once, since the code is used up
+            }
             Role role = Role.parse(new RemoteClient(home, name, remote).whoAmI().text("role"));
             remotes.put(name, remote);
             io.lines().println(name);

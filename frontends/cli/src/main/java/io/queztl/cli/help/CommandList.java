@@ -53,6 +53,7 @@ public final class CommandList {
               remote    add another host, for 'queztl --remote NAME COMMAND'
               token     create and revoke tokens with roles
               audit     show who changed what, and what was refused
+              appliance update and reboot machines that boot straight into Queztl
             Images, kernels, networks, volumes, the daemon:
               image     pull and list OCI images; create, convert and check disks
               distro    list and download the distributions of 'run --distro'

@@ -26,6 +26,14 @@ export function signOut() {
   forget();
 }
 
+/** Returns a new token for an appliance's login code; null for any other text. */
+export async function redeem(text) {
+  if (!/^[a-z2-9]{4}(-?[a-z2-9]{4}){3}$/i.test(text)) {
+    return null;
+  }
+  return (await request('/v1/login', {method: 'POST', headers: {Authorization: `Bearer ${text}`}})).json();
+}
+
 /** Takes a token that the user has typed, if the daemon accepts it. */
 export async function signIn(token) {
   await request('/v1/whoami', {headers: {Authorization: `Bearer ${encodeURIComponent(token)}`}});

@@ -1,5 +1,5 @@
 // Routes the URL fragment to a page, and keeps the page up to date.
-import {send, findToken, follow, known, signIn, signOut} from './api.js';
+import {send, findToken, follow, known, redeem, signIn, signOut} from './api.js';
 import {audit} from './audit.js';
 import {backups} from './backups.js';
 import {field, form, input} from './form.js';
@@ -12,7 +12,7 @@ import {networks} from './networks.js';
 import {nodes} from './nodes.js';
 import {button, changed, h} from './page.js';
 import {snapshots} from './snapshots.js';
-import {tokens} from './tokens.js';
+import {reveal, tokens} from './tokens.js';
 import {volumes} from './volumes.js';
 
 const main = document.getElementById('main');
@@ -36,7 +36,16 @@ let leave = () => {};
 
 let listening = false;
 
-const askForToken = () => form('Sign in', 'Sign in', ({token}) => signIn(token).then(show),
+async function enter({token}) {
+  const made = await redeem(token.trim());
+  await signIn(made?.secret ?? token);
+  await show();
+  if (made) {
+    reveal(made);
+  }
+}
+
+const askForToken = () => form('Sign in', 'Sign in', enter,
   field('Token', input('token', {type: 'password', required: true}), true));
 
 async function show() {
@@ -52,7 +61,7 @@ async function show() {
     delete document.body.dataset.role;
     document.getElementById('caller').textContent = '';
     main.replaceChildren(h('div', {class: 'card empty'},
-      h('h1', {}, 'No token'), h('p', {}, 'Open the address that ', h('code', {}, 'queztl web'), ' prints, or sign in with a valid token.'),
+      h('h1', {}, 'No token'), h('p', {}, 'Open the address that ', h('code', {}, 'queztl web'), " prints, or sign in with a valid token or an appliance's login code."),
       button('Sign in', askForToken, 'main')));
     return;
   }

@@ -7,12 +7,14 @@ import {ago, button, date, h, heading, keepCurrent, modal} from './page.js';
 const REVOKE = {title: 'Revoke', warning: 'Clients with a revoked token are disconnected.',
   run: (token) => send('DELETE', `/v1/tokens/${encodeURIComponent(token.name)}`)};
 
-async function issue({name, role, days}) {
-  const {secret} = await send('POST', '/v1/tokens', {name, role, validSeconds: days * 86400});
-  const dialog = modal(`Token ${name}`, () => dialog.close(),
+/** Shows a new token. */
+export function reveal({token, secret}) {
+  const dialog = modal(`Token ${token.name}`, () => dialog.close(),
     hint('Copy it now. It cannot be shown again.'), h('code', {class: 'wide secret'}, secret),
     h('footer', {class: 'wide'}, h('button', {class: 'main'}, 'Done')));
 }
+
+const issue = async ({name, role, days}) => reveal(await send('POST', '/v1/tokens', {name, role, validSeconds: days * 86400}));
 
 const create = () => form('Create token', 'Create', issue,
   field('Name', input('name', {required: true}), true),

@@ -2,8 +2,12 @@ package io.queztl.api.access;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
 import java.time.Instant;
 import java.util.Collection;
+import java.util.HexFormat;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,6 +22,18 @@ public record TokenInfo(
         if (!name.matches("[A-Za-z0-9][A-Za-z0-9_.@-]{0,62}")) {
             throw CommandException.usage(
                     "invalid 'name' for a token; use up to 63 letters, digits, '_', '.', '@' and '-', starting with a letter or digit.");
+        }
+    }
+
+    /** Returns what nodes store in place of a secret. */
+    public static String hash(String secret) {
+        try {
+            return HexFormat.of()
+                    .formatHex(
+                            MessageDigest.getInstance("SHA-256")
+                                    .digest(secret.getBytes(StandardCharsets.UTF_8)));
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException(e);
         }
     }
 

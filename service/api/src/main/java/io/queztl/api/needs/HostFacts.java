@@ -12,7 +12,7 @@ public interface HostFacts {
         return false;
     }
 
-    /** Whether a bridge is that of one of the cluster's networks. */
+    /** Whether a bridge is on every node, with the same network. */
     default boolean isClusterBridge(String name) {
         return false;
     }

@@ -15,9 +15,6 @@ import io.queztl.cluster.view.Survey;
 import io.queztl.store.access.AuditLog;
 import io.queztl.store.access.RecordFolder;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
@@ -74,17 +71,6 @@ public final class AccessStore implements AccessService {
         return HexFormat.of().formatHex(bytes);
     }
 
-    private static String hash(String secret) {
-        try {
-            return HexFormat.of()
-                    .formatHex(
-                            MessageDigest.getInstance("SHA-256")
-                                    .digest(secret.getBytes(StandardCharsets.UTF_8)));
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException(e);
-        }
-    }
-
     private Map<String, TokenInfo> shared() {
         return cluster instanceof Cluster member
                 ? member.store().current().settings().tokens()
@@ -93,7 +79,7 @@ public final class AccessStore implements AccessService {
 
     /** Returns the token with a secret, even if it is no longer valid; or null. */
     public @Nullable TokenInfo find(String secret) {
-        String hash = hash(secret);
+        String hash = TokenInfo.hash(secret);
         TokenInfo here = own.get(hash); // first, since it may be moving
         return shared().get(hash) instanceof TokenInfo token ? token : here;
     }
@@ -128,9 +114,9 @@ public final class AccessStore implements AccessService {
         try {
             token.requireFreeName(own.values());
             if (cluster instanceof Cluster member) {
-                commit(member, new TokenChange.CreateClientToken(hash(secret), token));
+                commit(member, new TokenChange.CreateClientToken(TokenInfo.hash(secret), token));
             } else {
-                store(hash(secret), token);
+                store(TokenInfo.hash(secret), token);
             }
         } finally {
             changing.unlock();
@@ -162,6 +148,18 @@ public final class AccessStore implements AccessService {
             throw new CommandException(
                     ErrorCode.NOT_FOUND,
                     "there is no token '%s'; 'queztl token ls' lists the tokens.".formatted(name));
+        }
+    }
+
+    /** Adds a token whose secret was chosen elsewhere, unless it is known or revoked. */
+    public void adopt(String hash, TokenInfo token) {
+        changing.lock();
+        try {
+            if (!own.containsKey(hash) && !shared().containsKey(hash)) {
+                store(hash, token);
+            }
+        } finally {
+            changing.unlock();
         }
     }
 

@@ -139,6 +139,15 @@ public final class RemoteClient {
         return json(send(request("/v1/whoami").timeout(TIMEOUT)));
     }
 
+    /** Returns a new token for the login code that this client has in place of one. */
+    public String logIn() {
+        return json(send(
+                        request("/v1/login")
+                                .timeout(TIMEOUT)
+                                .POST(HttpRequest.BodyPublishers.noBody())))
+                .text("secret");
+    }
+
     /** Writes the archive of a snapshot. */
     public void exportSnapshot(String name, OutputStream out) throws IOException {
         SnapshotStore.checkName(name);

@@ -141,6 +141,13 @@ class AccessTest {
         for (var path : owner.done("GET", "/openapi.json").path("paths").properties()) {
             for (var route : path.getValue().properties()) {
                 String method = route.getKey().toUpperCase(Locale.ROOT);
+                if (path.getKey().equals("/v1/login")) {
+                    // Only an appliance's code opens it; no token does.
+                    for (String token : all.values()) {
+                        assertThat(status(token, method, path.getKey(), false)).isEqualTo(401);
+                    }
+                    continue;
+                }
                 int needed = ROLES.indexOf(route.getValue().path("x-role").asString(""));
                 int least =
                         !method.equals("GET")

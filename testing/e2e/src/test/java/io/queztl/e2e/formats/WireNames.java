@@ -4,6 +4,7 @@ import io.queztl.api.LaunchJson;
 import io.queztl.api.Node;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.access.AccessService;
+import io.queztl.api.appliance.ApplianceService;
 import io.queztl.api.cluster.FailoverService;
 import io.queztl.api.cluster.GpuLending;
 import io.queztl.api.cluster.Invitations;
@@ -71,6 +72,7 @@ final class WireNames {
                     AccessPeer.class,
                     AccessService.class,
                     Admission.class,
+                    ApplianceService.class,
                     CheckpointPeer.class,
                     ContentPeer.class,
                     DataPeer.class,

@@ -1,0 +1,2 @@
+/** The system of a machine that boots straight into Queztl. */
+package io.queztl.api.appliance;

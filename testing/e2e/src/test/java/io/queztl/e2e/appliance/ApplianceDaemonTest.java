@@ -1,0 +1,172 @@
+package io.queztl.e2e.appliance;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.e2e.support.OwnFolders;
+import io.queztl.e2e.support.Queztl;
+import io.queztl.e2e.support.ServedNodes;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.Channels;
+import java.nio.channels.ServerSocketChannel;
+import java.nio.channels.SocketChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.ThreadLocalRandom;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * The daemon's part of an appliance, on this host. {@link ApplianceImageTest} boots the real
+ * system.
+ */
+class ApplianceDaemonTest {
+    @TempDir Path folder = Path.of("");
+
+    private final String subnet =
+            "127.%d.%d."
+                    .formatted(
+                            ThreadLocalRandom.current().nextInt(100, 250),
+                            ThreadLocalRandom.current().nextInt(250));
+    private final List<FakeSystem> systems = new ArrayList<>();
+
+    /** A real daemon on a system that reboots at once, and on which version 3 fails. */
+    private final class FakeSystem {
+        final Path root = folder.resolve("" + systems.size());
+        final String host = subnet + (systems.size() + 1);
+        final ServerSocketChannel socket = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
+        final Process daemon;
+        private String version = "1";
+        private String next = "";
+        private int boots;
+
+        FakeSystem(String seed) throws IOException {
+            Files.createDirectories(root.resolve("run/queztl"));
+            Files.writeString(
+                    Files.createDirectories(root.resolve("var/lib/queztl-appliance"))
+                            .resolve("seed.conf"),
+                    seed + "\ncluster-address = " + host);
+            socket.bind(
+                    UnixDomainSocketAddress.of(
+                            Files.createDirectories(root.resolve("run/queztl-appliance"))
+                                    .resolve("system")));
+            ProcessBuilder builder =
+                    new OwnFolders(root).builder("daemon", "--tls", "--listen", host + ":7440");
+            builder.environment()
+                    .putAll(
+                            Map.of(
+                                    "QUEZTL_APPLIANCE",
+                                    root.toString(),
+                                    "QUEZTL_CLUSTER_TIME_SCALE",
+                                    ServedNodes.timeScale()));
+            daemon =
+                    builder.redirectErrorStream(true)
+                            .redirectOutput(root.resolve("log").toFile())
+                            .start();
+            systems.add(this);
+            Thread.startVirtualThread(this::serve);
+        }
+
+        private void serve() {
+            while (socket.isOpen()) {
+                try (SocketChannel client = socket.accept()) {
+                    BufferedReader in =
+                            new BufferedReader(Channels.newReader(client, StandardCharsets.UTF_8));
+                    switch (in.readLine()) {
+                        case "update" -> next = in.lines().toList().get(1).substring(0, 1);
+                        case "reboot" -> {
+                            version = next.equals("3") ? version : next;
+                            boots++;
+                        }
+                        default -> {}
+                    }
+                    client.write(
+                            StandardCharsets.UTF_8.encode(
+                                    "version=%s\nboot=%d\nok\n".formatted(version, boots)));
+                } catch (IOException e) {
+                    return; // the test has ended
+                }
+            }
+        }
+
+        String await(String pattern) throws Exception {
+            return Texts.await(daemon, root.resolve("run/queztl/status"), pattern);
+        }
+
+        String[] add(String remote, String token) throws Exception {
+            return new String[] {
+                "remote",
+                "add",
+                remote,
+                host + ":7440",
+                "--token",
+                token,
+                "--fingerprint",
+                await("Fingerprint: +(\\w+)")
+            };
+        }
+    }
+
+    @AfterEach
+    void stop() throws IOException {
+        for (FakeSystem system : systems) {
+            system.socket.close();
+            OwnFolders.endProcesses(system.root);
+        }
+    }
+
+    private String update(int version) throws IOException {
+        return Files.writeString(
+                        folder.resolve("update"),
+                        "queztl-update 1\n" + version + " ".repeat(300_000))
+                .toString();
+    }
+
+    @Test
+    void codeLogsInOnce_seedsFormACluster_andAnUpdateStopsAtTheFirstFailure() throws Exception {
+        OwnFolders laptop = new OwnFolders(folder);
+        String cluster =
+                "cluster-peers = %s1 %<s2\ncluster-secret = the-secret-of-this-tests-cluster\n"
+                        .formatted(subnet);
+        FakeSystem first = new FakeSystem(cluster + "name = a");
+        first.await("State: +joining the cluster: the peer .* does not answer");
+        String code = first.await("Login code: +(\\S+)");
+        laptop.refused(16, "wrong or used", first.add("a", "AAAA-AAAA-AAAA-AAAA"));
+        laptop.done(first.add("a", code.toLowerCase(Locale.ROOT)));
+        laptop.refused(16, "wrong or used", first.add("again", code));
+
+        FakeSystem second = new FakeSystem(cluster + "name = b\nadmin-token = " + Machine.TOKEN);
+        for (FakeSystem each : systems) {
+            assertThat(each.await("(?s).*State: +ready")).doesNotContain("Login code");
+        }
+        laptop.done(second.add("b", Machine.TOKEN));
+        for (String remote : List.of("a", "b")) {
+            long end = System.nanoTime() + Texts.PATIENCE.toNanos();
+            while (laptop.done("--remote", remote, "cluster", "status").contains("unreachable")) {
+                assertThat(end - System.nanoTime()).as("the first heartbeats").isPositive();
+            }
+        }
+
+        Queztl.Result failed = laptop.run("--remote=a", "appliance", "update", update(3));
+        assertThat(failed.err())
+                .contains("b: draining", "node 'b': version 3 did not become ready")
+                .doesNotContain("a: rebooting");
+        assertThat(failed.status()).isEqualTo(12);
+        assertThat(laptop.done("--remote=a", "appliance", "update", update(2)))
+                .isEqualTo("b runs version 2\na runs version 2\n");
+        String operator =
+                laptop.done("--remote=b", "token", "create", "o", "--role=operator").strip();
+        laptop.done(second.add("o", operator));
+        assertThat(laptop.done("--remote=o", "appliance", "status"))
+                .containsPattern("(?m)^a +2 +- +ready");
+        laptop.refused(16, "needs the role admin", "--remote=o", "appliance", "reboot", "a");
+    }
+}
