@@ -225,7 +225,7 @@ if [ "$key" = "$default_key" ] && [ ! -e "$key" ]; then
     sync "$key" "${key%/*}"
     say "created the signing key $key. Keep a copy: installed machines accept only updates that it has signed."
 fi
-openssl dgst -sha256 -sign "$key" /dev/null >/dev/null || fail 2 "cannot sign with $key; --key takes a private EC or RSA key in PEM."
+openssl dgst -sha256 -sign "$key" /dev/null >/dev/null 2>&1 || fail 2 "cannot sign with $key; --key takes a private EC or RSA key in PEM."
 
 mkdir -p "$cache" "$out"
 exec 8>"$cache/lock"
