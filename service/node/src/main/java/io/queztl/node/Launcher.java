@@ -103,9 +103,7 @@ public final class Launcher {
                 VmLock.take(vm).close(); // a copy or a rename holds it only for a moment
             }
             VmDefinition definition = StoredDefinition.read(vm, home).named(name);
-            Path folder = vm.metadata().folder();
-            // A VM that needs nothing from its folder still starts when that is gone.
-            definition = definition.withFolder(Files.isDirectory(folder) ? folder : vm.folder());
+            definition = definition.withFolder(vm.workingFolder());
             LogMarks.endRun(vm.log());
             return launch(definition, vm.id(), vm.log(), isPristine(vm), progress);
         }

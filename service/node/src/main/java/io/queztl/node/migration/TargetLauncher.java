@@ -73,11 +73,8 @@ final class TargetLauncher {
      */
     int receive(StoredVm vm, ReceiveRequest request, @Nullable Long parent)
             throws IOException, InterruptedException {
-        Path folder = vm.metadata().folder();
         VmDefinition definition =
-                StoredDefinition.read(vm, home)
-                        .named(vm.title())
-                        .withFolder(Files.isDirectory(folder) ? folder : vm.folder());
+                StoredDefinition.read(vm, home).named(vm.title()).withFolder(vm.workingFolder());
         Path log = MigrationFiles.of(vm).targetLog();
         Files.deleteIfExists(log);
         LaunchEvent event =

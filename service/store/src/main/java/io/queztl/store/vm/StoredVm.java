@@ -65,6 +65,15 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
         }
     }
 
+    /**
+     * Returns the folder that the VM was created in, or its own if this user cannot enter that one:
+     * most VMs need nothing from it.
+     */
+    public Path workingFolder() {
+        Path created = metadata().folder();
+        return Files.isDirectory(created) && Files.isExecutable(created) ? created : folder;
+    }
+
     /** Returns false if it has been deleted. A folder with only a disk is a draft, not yet a VM. */
     public boolean exists() {
         return has(METADATA) || has(DESCRIPTION) || has(RUN);
