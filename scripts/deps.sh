@@ -96,6 +96,7 @@ long npm npm
 long dockerd docker.io
 long numactl numactl
 long newuidmap uidmap
+long mkfs.exfat exfatprogs
 long clpeak clpeak
 long hashcat hashcat
 long piglit piglit

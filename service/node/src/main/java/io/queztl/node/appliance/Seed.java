@@ -106,6 +106,7 @@ public final class Seed {
         require(SeedKey.CLUSTER_SECRET, SeedKey.CLUSTER_PEERS);
         require(SeedKey.CEPH_MONITORS, SeedKey.CEPH_KEY);
         require(SeedKey.CEPH_KEY, SeedKey.CEPH_MONITORS);
+        require(SeedKey.CEPH_USER, SeedKey.CEPH_KEY);
         if (get(SeedKey.CLUSTER_TOKEN) == null) {
             require(SeedKey.CLUSTER_ADDRESS, SeedKey.CLUSTER_PEERS);
         }

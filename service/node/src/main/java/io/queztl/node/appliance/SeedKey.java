@@ -35,6 +35,7 @@ public enum SeedKey {
             "24 or more random characters, as from 'openssl rand -hex 32'", "\\p{Graph}{24,}"),
     CLUSTER_TOKEN("what 'queztl cluster token' prints", "\\p{Graph}{24,}"),
     CEPH_MONITORS("monitors as HOST or HOST:PORT", "[A-Za-z0-9.:\\[\\]-]+"),
+    CEPH_USER("a name such as client.queztl", "[A-Za-z0-9][A-Za-z0-9._-]*"),
     CEPH_KEY("what 'ceph auth get-key' prints", "[A-Za-z0-9+/=]{24,}"),
     INSTALL("a disk's serial number or path", "\\p{Print}+");
 

@@ -2,17 +2,22 @@ package io.queztl.e2e.appliance;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.sun.net.httpserver.HttpServer;
+import io.queztl.e2e.support.ExampleImages;
 import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
 import io.queztl.node.appliance.UpdateFile;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.TestCeph;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.List;
 import java.util.Random;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -124,14 +129,20 @@ class ApplianceImageTest {
         Path other = machine().disk;
         Tool.run("mke2fs", "-q", "-L", "precious", other.toString());
         Tool.run("cp", "--sparse=always", other.toString(), other + ".before");
-        Path seed = machine.seed("install = /dev/vdc");
-        machine.start(stick, other, machine.disk, seed);
+        // The stick's first partition is for the seed.
+        Tool.run(
+                "mcopy",
+                "-i",
+                stick + "@@1M",
+                machine.seedFile("install = /dev/vdc").toString(),
+                "::");
+        machine.start(stick, other, machine.disk);
         assertThat(machine.await("Queztl is installed|(?s)has failed.*try again"))
                 .contains("is installed");
         machine.awaitOff();
 
         // With the stick left in, it asks first.
-        machine.start(stick, other, machine.disk, seed);
+        machine.start(stick, other, machine.disk);
         machine.await("(?s)has Queztl already.*precious.*Type the name");
         machine.type("vdb");
         machine.await("/dev/vdb will be lost");
@@ -150,6 +161,84 @@ class ApplianceImageTest {
         assertThat(machine.done("appliance", "status")).containsPattern("m11 +1 +- +ready");
         assertThat(Tool.run("qemu-img", "compare", other.toString(), other + ".before"))
                 .contains("identical");
+    }
+
+    @Test
+    void seedsOnIsoAndExfat_chooseTheCard_andLeadAnImageToItsDiskInCeph() throws Exception {
+        Machine machine = machine().with(image(1, "queztl.img")).withUselessCard();
+        String card = "interface = 06:00:5E:00:00:11\n";
+        Path iso = folder.resolve("iso");
+        Tool.run(
+                "genisoimage",
+                "-quiet",
+                "-J",
+                "-V",
+                "QUEZTL_SEED",
+                "-o",
+                iso.toString(),
+                machine.seedFile(card).toString());
+        Path exfat = folder.resolve("exfat");
+        Tool.run(
+                "sh",
+                "-c",
+                "truncate -s 16M \"$0\" && mkfs.exfat -L Queztl-Seed \"$0\"",
+                exfat.toString());
+        machine.start(machine.disk, iso, exfat);
+        machine.await("/dev/vdc has no file queztl.conf");
+        machine.awaitReady();
+        machine.addRemote(Machine.TOKEN);
+        assertThat(machine.ssh("LD_PRELOAD=libucp.so.0 LD_BIND_NOW=1 /bin/true")).isEmpty();
+
+        HttpServer registry = ExampleImages.serve(Path.of("/bin/busybox"));
+        try (TestCeph ceph = TestCeph.start(folder.resolve("ceph"))) {
+            List<String> ports =
+                    Pattern.compile("127\\.0\\.0\\.1:(\\d+)")
+                            .matcher(
+                                    ceph.run("ceph", "mon", "dump")
+                                            + ceph.run("ceph", "osd", "dump")
+                                            + " 127.0.0.1:"
+                                            + registry.getAddress().getPort())
+                            .results()
+                            .map(each -> each.group(1))
+                            .distinct()
+                            .toList();
+            String user = "client." + TestCeph.USER;
+            Path seed =
+                    machine.seedFile(
+                            card
+                                    + "ceph-monitors = 127.0.0.1:%s\nceph-user = %s\nceph-key = %s"
+                                            .formatted(
+                                                    ports.getFirst(),
+                                                    user,
+                                                    ceph.run("ceph", "auth", "get-key", user)));
+            // Only a kernel writes to exFAT.
+            machine.ssh(
+                    "mount /dev/vdc /mnt && echo %s | base64 -d >/mnt/queztl.conf && umount /mnt"
+                            .formatted(
+                                    Base64.getEncoder().encodeToString(Files.readAllBytes(seed))));
+            machine.pressPowerButton();
+            machine.start(machine.disk, exfat);
+            machine.awaitReady();
+            machine.forward(ports);
+            ceph.run("rbd", "create", "--size=1M", "vms/disk");
+            machine.done(
+                    "run",
+                    "-d",
+                    "--name=a",
+                    "-m",
+                    "128M",
+                    "-p",
+                    "0.0.0.0:80:80",
+                    "--disk=rbd:vms/disk",
+                    "127.0.0.1:%s/web:1".formatted(ports.getLast()),
+                    "sh",
+                    "-c",
+                    "echo stored | dd of=/dev/vdb conv=fsync");
+            assertThat(machine.done("wait", "a")).isEqualTo("0\n");
+            assertThat(ceph.run("rbd", "export", "vms/disk", "-").trim()).isEqualTo("stored");
+        } finally {
+            registry.stop(0);
+        }
     }
 
     @Test

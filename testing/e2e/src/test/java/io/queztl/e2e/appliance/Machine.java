@@ -33,6 +33,7 @@ final class Machine {
     private final Path sshKey;
     private @Nullable Process process;
     private long started;
+    private String uselessCard = "";
 
     /**
      * Creates a machine with an empty disk, which gets the address 10.77.0.NUMBER in the network
@@ -56,31 +57,37 @@ final class Machine {
         return this;
     }
 
-    /**
-     * Returns a volume with a seed as Notepad saves "Unicode": these lines, a name, a token and an
-     * SSH key.
-     */
-    Path seed(String lines) throws Exception {
+    /** Returns a seed as Notepad saves "Unicode": these lines, a name, a token and an SSH key. */
+    Path seedFile(String lines) throws IOException {
         String text =
                 "\ufeff%s\nname = %s\nntp = 127.0.0.1\nadmin-token = %s\nssh-key = %s"
                         .formatted(lines, name, TOKEN, Files.readString(Path.of(sshKey + ".pub")));
-        Path file =
-                Files.writeString(
-                        host.folder().resolve("queztl.conf.txt"),
-                        text.replace("\n", "\r\n"),
-                        StandardCharsets.UTF_16LE);
+        return Files.writeString(
+                host.folder().resolve("queztl.conf.txt"),
+                text.replace("\n", "\r\n"),
+                StandardCharsets.UTF_16LE);
+    }
+
+    /** Returns a FAT volume with a {@link #seedFile}. */
+    Path seed(String lines) throws Exception {
         Path volume = host.folder().resolve(name + ".seed");
         Tool.run("mformat", "-C", "-f", "1440", "-v", "QUEZTL-SEED", "-i", volume.toString(), "::");
-        Tool.run("mcopy", "-i", volume.toString(), file.toString(), "::");
+        Tool.run("mcopy", "-i", volume.toString(), seedFile(lines).toString(), "::");
         return volume;
+    }
+
+    /** Adds a network card before the one in "lab". It has a link, but leads nowhere. */
+    Machine withUselessCard() {
+        uselessCard = "--net switch ";
+        return this;
     }
 
     /** Switches it on in Queztl, without SVM. It boots from the first disk. */
     void start(Path... disks) throws Exception {
         ProcessBuilder builder =
                 host.builder(
-                        "run --firmware ovmf --on-reboot restart -c 1 -m 3G --name %s --net lab,ip=10.77.0.%d -p %d:7440 -p %d:22"
-                                .formatted(name, number, port, sshPort)
+                        "run --firmware ovmf --on-reboot restart -c 1 -m 3G --name %s %s--net lab,ip=10.77.0.%d,mac=06:00:5e:00:00:%<d -p %d:7440 -p %d:22"
+                                .formatted(name, uselessCard, number, port, sshPort)
                                 .split(" ", -1));
         for (Path each : disks) {
             builder.command().addAll(List.of("--disk", each + ",format=raw"));
@@ -154,23 +161,39 @@ final class Machine {
     }
 
     String ssh(String command) throws Exception {
-        return Tool.run(
-                "timeout",
-                "600",
-                "ssh",
-                "-q",
-                "-F",
-                "/dev/null",
-                "-i",
-                sshKey.toString(),
-                "-oIdentityAgent=none",
-                "-oBatchMode=yes",
-                "-oStrictHostKeyChecking=accept-new",
-                "-oUserKnownHostsFile=" + sshKey + ".hosts",
-                "-p",
-                "" + sshPort,
-                "root@127.0.0.1",
-                command);
+        return Tool.run(sshWith(List.of(), command));
+    }
+
+    /** Makes ports of this host's loopback appear on the machine's, until it is switched off. */
+    void forward(List<String> ports) throws Exception {
+        Path said = host.folder().resolve(name + ".forward");
+        Process tunnel =
+                sshWith(
+                                ports.stream().map("-R%s:127.0.0.1:%<s"::formatted).toList(),
+                                "echo open; sleep 3600")
+                        .redirectErrorStream(true)
+                        .redirectOutput(said.toFile())
+                        .start();
+        Texts.await(tunnel, said, "open");
+    }
+
+    private ProcessBuilder sshWith(List<String> options, String command) {
+        ProcessBuilder builder =
+                new ProcessBuilder(
+                        "timeout",
+                        "1800",
+                        "ssh",
+                        "-q",
+                        "-F/dev/null",
+                        "-i" + sshKey,
+                        "-oIdentityAgent=none",
+                        "-oBatchMode=yes",
+                        "-oStrictHostKeyChecking=accept-new",
+                        "-oUserKnownHostsFile=" + sshKey + ".hosts",
+                        "-p" + sshPort);
+        builder.command().addAll(options);
+        builder.command().addAll(List.of("root@127.0.0.1", command));
+        return builder;
     }
 
     void pressPowerButton() throws Exception {
