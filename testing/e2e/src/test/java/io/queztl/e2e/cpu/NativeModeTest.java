@@ -223,6 +223,19 @@ class NativeModeTest {
                 });
     }
 
+    @Test
+    void hostThatHoldsTheSeccompListener_runsConfinedGuests_andDoctorNamesWsl2() throws Exception {
+        OwnFolders cli =
+                cli(
+                        "auto",
+                        "env",
+                        "QUEZTL_CONFINE=strict",
+                        GuestProgram.compile("without-call", folder).toString(),
+                        "listener");
+        assertThat(cli.run("run", "--exec", "echo ok")).isEqualTo(new Queztl.Result(0, "ok\n", ""));
+        assertThat(cli.run("doctor").out()).containsPattern("native mode .*not available.*WSL2");
+    }
+
     @LongTest
     @Test
     void hostThatForbidsIt_runsTheSameProgramsAndDoctorSaysSo() throws Exception {

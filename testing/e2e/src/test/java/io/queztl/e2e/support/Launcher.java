@@ -26,13 +26,17 @@ public record Launcher(Path script, String aot) {
 
     private static final int TRAINING_MINUTES = 10;
 
-    /** The launcher of the checkout, with an AOT cache unless {@code QUEZTL_AOT=off} is set. */
+    /**
+     * The launcher of the checkout, with an AOT cache unless {@code QUEZTL_AOT=off} is set. The
+     * system property {@code queztl.test.launcher} replaces it by that of an installed package.
+     */
     static Launcher ofCheckout() {
-        Path script = ROOT.resolve("queztl");
+        String installed = System.getProperty("queztl.test.launcher");
+        Path script = ROOT.resolve(installed == null ? "queztl" : installed);
         if ("off".equals(System.getenv("QUEZTL_AOT"))) {
             return new Launcher(script, "off");
         }
-        Path cache = ROOT.resolve("target/test-aot");
+        Path cache = ROOT.resolve("target/test-aot" + (installed == null ? "" : "-installed"));
         Launcher launcher = new Launcher(script, cache.toString());
         try {
             launcher.train(cache);
