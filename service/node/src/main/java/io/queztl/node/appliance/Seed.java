@@ -101,6 +101,12 @@ public final class Seed {
     }
 
     private void finish() {
+        // A stick that was pulled too early has an empty file, which must not replace the stored
+        // seed.
+        if (values.isEmpty()) {
+            throw wrong(
+                    1, "the seed has no settings; to go back to the defaults, write 'version = 1'");
+        }
         require(SeedKey.GATEWAY, SeedKey.ADDRESS);
         require(SeedKey.CLUSTER_PEERS, SeedKey.CLUSTER_SECRET);
         require(SeedKey.CLUSTER_SECRET, SeedKey.CLUSTER_PEERS);

@@ -54,6 +54,12 @@ class SeedTest {
     }
 
     @Test
+    void emptyFile_isRefused() throws IOException {
+        assertThatThrownBy(() -> read("", "UTF-8")).hasMessageContaining("no settings");
+        assertThat(read("version = 1", "UTF-8").text()).isEqualTo("version = 1\n");
+    }
+
+    @Test
     void storedSeedOfVersion1_opens() throws IOException {
         assertThat(Seed.read(STORED).text()).isEqualTo(Files.readString(STORED));
         assertThat(Seed.read(STORED).all(SeedKey.CLUSTER_PEERS))
