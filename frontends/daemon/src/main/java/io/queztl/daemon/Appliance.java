@@ -63,6 +63,10 @@ final class Appliance {
         return root.resolve("run/queztl-appliance/system");
     }
 
+    Home home() {
+        return home;
+    }
+
     String state() {
         return state;
     }

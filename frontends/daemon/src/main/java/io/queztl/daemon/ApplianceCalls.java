@@ -2,10 +2,12 @@ package io.queztl.daemon;
 
 import io.queztl.api.appliance.ApplianceService;
 import io.queztl.api.appliance.ApplianceStatus;
+import io.queztl.api.appliance.CommandOutput;
 import io.queztl.api.control.VmStream;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.member.Cluster;
+import io.queztl.node.appliance.Maintenance;
 import io.queztl.node.appliance.SystemRequest;
 import java.io.IOException;
 import java.time.Duration;
@@ -90,6 +92,14 @@ final class ApplianceCalls implements ApplianceService {
         return other(node) instanceof ApplianceService peer
                 ? peer.log(null)
                 : SystemRequest.call(own().socket(), "log");
+    }
+
+    @Override
+    public CommandOutput maintain(@Nullable String node, List<String> arguments)
+            throws IOException, InterruptedException {
+        return other(node) instanceof ApplianceService peer
+                ? peer.maintain(null, arguments)
+                : Maintenance.run(own().home(), arguments);
     }
 
     @Override

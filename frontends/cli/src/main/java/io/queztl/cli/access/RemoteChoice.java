@@ -1,5 +1,6 @@
 package io.queztl.cli.access;
 
+import io.queztl.api.appliance.ApplianceService;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import java.util.HashMap;
@@ -67,6 +68,13 @@ public record RemoteChoice(@Nullable String remote, List<String> arguments) {
         return remote == null ? local : local.withRemote(remote);
     }
 
+    private static String onAppliance(String name) {
+        String command = name.substring("queztl ".length());
+        return ApplianceService.MAINTENANCE.contains(command)
+                ? " (on an appliance: 'appliance %s')".formatted(command)
+                : "";
+    }
+
     /** Runs a command for a remote, unless it would act on this host. */
     public static int execute(CommandLine.ParseResult parsed) {
         if (CommandLine.executeHelpRequest(parsed) instanceof Integer status) {
@@ -79,8 +87,8 @@ public record RemoteChoice(@Nullable String remote, List<String> arguments) {
                     command,
                     name,
                     CommandException.usage(
-                            "'%s' does not work on a remote; run it on the node, or here with '--remote local' before the command."
-                                    .formatted(name)));
+                            "'%s' does not work on a remote; run it on the node%s, or here with '--remote local' before the command."
+                                    .formatted(name, onAppliance(name))));
         }
         return new CommandLine.RunLast().execute(parsed);
     }

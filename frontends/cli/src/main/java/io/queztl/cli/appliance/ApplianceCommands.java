@@ -2,6 +2,7 @@ package io.queztl.cli.appliance;
 
 import io.queztl.api.appliance.ApplianceService;
 import io.queztl.api.appliance.ApplianceStatus;
+import io.queztl.api.appliance.CommandOutput;
 import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.cluster.NodeInfo;
 import io.queztl.api.rpc.RpcJson;
@@ -21,6 +22,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -46,13 +48,22 @@ public final class ApplianceCommands extends CommandGroup {
     /** The command with its subcommands. */
     public static CommandLine line(Home home, HostIo io) {
         ApplianceCommands all = new ApplianceCommands(home, io);
-        return new CommandLine(all)
-                .addSubcommand(all.new Check())
-                .addSubcommand(all.new Status())
-                .addSubcommand(all.new Update())
-                .addSubcommand(all.new Log())
-                .addSubcommand(all.new Reboot())
-                .addSubcommand(all.new PowerOff());
+        CommandLine line =
+                new CommandLine(all)
+                        .addSubcommand(all.new Check())
+                        .addSubcommand(all.new Status())
+                        .addSubcommand(all.new Update())
+                        .addSubcommand(all.new Log())
+                        .addSubcommand(all.new Reboot())
+                        .addSubcommand(all.new PowerOff());
+        for (String name : ApplianceService.MAINTENANCE) {
+            line.addSubcommand(
+                    name,
+                    new CommandLine(all.new Maintain(name))
+                            .setCommandName(name)
+                            .setUnmatchedOptionsArePositionalParams(true));
+        }
+        return line;
     }
 
     private ApplianceService systems() {
@@ -182,6 +193,38 @@ public final class ApplianceCommands extends CommandGroup {
         public Integer call() throws IOException {
             systems().log(node).forEach(io.lines()::println);
             return ExitStatus.OK;
+        }
+    }
+
+    @Command(
+            description = "Runs 'queztl ${COMMAND-NAME}' on a node, without a terminal.",
+            mixinStandardHelpOptions = true)
+    final class Maintain implements Callable<Integer> {
+        private final String name;
+
+        @Option(
+                names = "--node",
+                paramLabel = "NODE",
+                description = "a member (default: the remote itself)")
+        private @Nullable String node;
+
+        @Parameters(paramLabel = "ARGUMENT", description = "see 'queztl ${COMMAND-NAME} --help'")
+        private List<String> arguments = new ArrayList<>();
+
+        Maintain(String name) {
+            this.name = name;
+        }
+
+        @Override
+        public Integer call() throws IOException, InterruptedException {
+            CommandOutput result =
+                    systems()
+                            .maintain(
+                                    node,
+                                    Stream.concat(Stream.of(name), arguments.stream()).toList());
+            result.output().lines().forEach(io.lines()::println);
+            result.errors().lines().forEach(io.err()::println);
+            return result.status();
         }
     }
 

@@ -10,6 +10,9 @@ import org.jspecify.annotations.Nullable;
  * node that is asked. Failures are {@code CommandException}s.
  */
 public interface ApplianceService {
+    /** The commands of {@link #maintain}. */
+    List<String> MAINTENANCE = List.of("df", "prune", "doctor");
+
     /** Returns the versions and the health of a node. */
     ApplianceStatus status(@Nullable String node) throws IOException;
 
@@ -21,6 +24,10 @@ public interface ApplianceService {
 
     /** Returns the end of the system's journal, which includes the daemon's log. */
     List<String> log(@Nullable String node) throws IOException;
+
+    /** Runs a command for which other hosts have a shell; its name is the first argument. */
+    CommandOutput maintain(@Nullable String node, List<String> arguments)
+            throws IOException, InterruptedException;
 
     /** Begins to shut down the guests and to reboot. */
     void reboot(@Nullable String node) throws IOException;

@@ -135,6 +135,13 @@ public final class QueztlProgram {
         return builder;
     }
 
+    /** Returns a command of the command line. */
+    public static ProcessBuilder command(Home home, List<String> arguments) {
+        ProcessBuilder builder = builder(home, MAIN, MAIN);
+        builder.command().addAll(arguments);
+        return builder;
+    }
+
     /** Returns a daemon that exits when it is idle. */
     public static ProcessBuilder daemon(Home home) {
         ProcessBuilder builder = builder(home, MAIN, MAIN);

@@ -2,9 +2,11 @@ package io.queztl.e2e.appliance;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.ServedNodes;
+import io.queztl.e2e.support.Tool;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
@@ -20,6 +22,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -29,6 +32,9 @@ import org.junit.jupiter.api.io.TempDir;
  * system.
  */
 class ApplianceDaemonTest {
+    private static final String FIXTURE_TOKEN =
+            "a7c7c1c539adeeffa53a392ebe17385c4c76c63605a7d687b03bedac4c36a2a5";
+
     @TempDir Path folder = Path.of("");
 
     private final String subnet =
@@ -48,12 +54,15 @@ class ApplianceDaemonTest {
         private String next = "";
         private int boots;
 
-        FakeSystem(String seed) throws IOException {
+        /** Starts one with a seed, or else with the data that is in its folder. */
+        FakeSystem(@Nullable String seed) throws IOException {
             Files.createDirectories(root.resolve("run/queztl"));
-            Files.writeString(
-                    Files.createDirectories(root.resolve("var/lib/queztl-appliance"))
-                            .resolve("seed.conf"),
-                    seed + "\ncluster-address = " + host);
+            if (seed != null) {
+                Files.writeString(
+                        Files.createDirectories(root.resolve("var/lib/queztl-appliance"))
+                                .resolve("seed.conf"),
+                        seed + "\ncluster-address = " + host);
+            }
             socket.bind(
                     UnixDomainSocketAddress.of(
                             Files.createDirectories(root.resolve("run/queztl-appliance"))
@@ -63,6 +72,8 @@ class ApplianceDaemonTest {
             builder.environment()
                     .putAll(
                             Map.of(
+                                    "XDG_DATA_HOME",
+                                    root + "/var/lib/queztl/data",
                                     "QUEZTL_APPLIANCE",
                                     root.toString(),
                                     "QUEZTL_CLUSTER_TIME_SCALE",
@@ -168,5 +179,50 @@ class ApplianceDaemonTest {
         assertThat(laptop.done("--remote=o", "appliance", "status"))
                 .containsPattern("(?m)^a +2 +- +ready");
         laptop.refused(16, "needs the role admin", "--remote=o", "appliance", "reboot", "a");
+        laptop.refused(16, "needs the role admin", "--remote=o", "appliance", "df");
+    }
+
+    /** A real machine wrote the fixture, after its seed's token had been replaced and revoked. */
+    @Test
+    void dataOfVersion1_opens_andIsMaintainedThroughANodeThatJoinsByToken() throws Exception {
+        Tool.run(
+                "tar",
+                "-C",
+                Files.createDirectory(folder.resolve("0")).toString(),
+                "--no-same-owner",
+                "-xf",
+                Launcher.ROOT + "/testing/e2e/fixtures/appliance-1/data.tar.gz");
+        OwnFolders laptop = new OwnFolders(folder);
+        FakeSystem old = new FakeSystem(null);
+        assertThat(old.await("(?s).*State: +ready"))
+                .contains("8da1c24e2e65a9a0dbb168d92da9a4bc")
+                .doesNotContain("Login code");
+        laptop.refused(16, "token", old.add("old", Machine.TOKEN));
+        laptop.done(old.add("old", FIXTURE_TOKEN));
+        assertThat(laptop.done("--remote=old", "appliance", "status")).contains("rack1");
+
+        laptop.done("--remote=old", "cluster", "init", "--name=rack1", "--address=" + old.host);
+        FakeSystem joined =
+                new FakeSystem(
+                        "name = rack2\nadmin-token = %s\ncluster-token = %s"
+                                .formatted(
+                                        Machine.TOKEN + "2",
+                                        laptop.done("--remote=old", "cluster", "token")));
+        joined.await("State: +ready");
+        laptop.done(joined.add("new", Machine.TOKEN + "2"));
+        assertThat(
+                        laptop.run("--remote=new", "appliance", "prune", "--node=rack1", "volumes")
+                                .status())
+                .as("without -f")
+                .isNotZero();
+        assertThat(
+                        laptop.done(
+                                "--remote=new",
+                                "appliance",
+                                "prune",
+                                "--node=rack1",
+                                "-f",
+                                "volumes"))
+                .isEqualTo("volumes notes\n");
     }
 }

@@ -13,6 +13,7 @@ import io.queztl.testkit.LongTest;
 import io.queztl.testkit.TestCeph;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
@@ -159,6 +160,7 @@ class ApplianceImageTest {
         machine.awaitReady();
         machine.addRemote(Machine.TOKEN);
         assertThat(machine.done("appliance", "status")).containsPattern("m11 +1 +- +ready");
+        machine.pressPowerButton();
         assertThat(Tool.run("qemu-img", "compare", other.toString(), other + ".before"))
                 .contains("identical");
     }
@@ -358,6 +360,11 @@ class ApplianceImageTest {
         machine.start(machine.disk);
         machine.awaitReady();
         assertThat(machine.done("ps", "-a", "--json")).contains("host shut down");
+        assertThat(machine.done("appliance", "log"))
+                .contains("Unmounting")
+                .doesNotContain("Failed unmounting");
+        assertThat(machine.done("appliance", "df", "-v")).contains("keeper");
+        assertThat(machine.done("appliance", "doctor")).containsPattern("ok +confinement");
     }
 
     @Test
@@ -373,25 +380,38 @@ class ApplianceImageTest {
                 "cd /var/lib/queztl/data/queztl && sync && find volumes tokens daemon -type f | sort | xargs md5sum";
         String files = machine.ssh(look);
         Path said = folder.resolve("update.log");
+        machine.cutPower();
+        machine.startWithVolatileCache();
+        Duration boot = machine.awaitReady();
+        // The first cuts come last in an update, and so show how long the earlier steps take.
+        List<String> steps = List.of("receiving", "writing", "rebooting");
+        long[] lengths = {0, 0, boot.toMillis()};
         int later = 4;
         for (int cut = 0; cut < POWER_CUTS; cut++) {
-            String step = cut < 2 ? "receiving" : cut < 7 ? "writing" : "rebooting";
-            int millis = random.nextInt(cut < 7 ? 8_000 : 40_000);
+            int step = cut < 3 ? 2 : cut < 8 ? 1 : 0;
             Process client =
                     host().builder(machine.remote("appliance", "update", update))
                             .redirectErrorStream(true)
                             .redirectOutput(said.toFile())
                             .start();
-            Texts.await(client, said, step);
+            Texts.await(client, said, steps.getFirst());
+            for (int earlier = 0; earlier < step; earlier++) {
+                long start = System.nanoTime();
+                Texts.await(client, said, steps.get(earlier + 1));
+                lengths[earlier] = Duration.ofNanos(System.nanoTime() - start).toMillis();
+            }
+            long millis = random.nextLong(lengths[step] + 1);
             Thread.sleep(millis);
             machine.cutPower();
             client.destroyForcibly();
-            machine.start(machine.disk);
+            machine.startWithVolatileCache();
             machine.awaitReady();
             assertThat(machine.ssh("systemctl is-system-running --wait")).isEqualTo("running\n");
             assertThat(machine.ssh(look)).isEqualTo(files);
             String status = machine.done("appliance", "status").lines().toList().getLast();
-            System.out.printf("cut %d ms after '%s': %s%n", millis, step, status);
+            System.out.printf(
+                    "cut after %d of %d ms of %s: %s%n",
+                    millis, lengths[step], steps.get(step), status);
             if (status.matches("m11 +%s .*".formatted(UpdateFile.of(Path.of(update)).version()))) {
                 update = update(later++);
             }

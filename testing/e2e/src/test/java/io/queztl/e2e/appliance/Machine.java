@@ -32,6 +32,7 @@ final class Machine {
     private final Path console;
     private final Path sshKey;
     private @Nullable Process process;
+    private @Nullable Process cache;
     private long started;
     private String uselessCard = "";
 
@@ -84,14 +85,38 @@ final class Machine {
 
     /** Switches it on in Queztl, without SVM. It boots from the first disk. */
     void start(Path... disks) throws Exception {
+        startWith(Stream.of(disks).map(each -> each + ",format=raw").toList());
+    }
+
+    /** Switches it on with a disk whose cache loses all unflushed writes at a power cut. */
+    void startWithVolatileCache() throws Exception {
+        Path folder = Files.createTempDirectory(host.folder(), "nbd");
+        cache =
+                new ProcessBuilder(
+                                "nbdkit",
+                                "-f",
+                                "-U",
+                                folder + "/socket",
+                                "-P",
+                                folder + "/pid",
+                                "--filter=cache",
+                                "file",
+                                disk.toString(),
+                                "cache=writeback")
+                        .redirectErrorStream(true)
+                        .redirectOutput(folder.resolve("log").toFile())
+                        .start();
+        Texts.await(cache, folder.resolve("pid"), "\\d+");
+        startWith(List.of("nbd+unix:///?socket=" + folder + "/socket"));
+    }
+
+    private void startWith(List<String> disks) throws IOException {
         ProcessBuilder builder =
                 host.builder(
                         "run --firmware ovmf --on-reboot restart -c 1 -m 3G --name %s %s--net lab,ip=10.77.0.%d,mac=06:00:5e:00:00:%<d -p %d:7440 -p %d:22"
                                 .formatted(name, uselessCard, number, port, sshPort)
                                 .split(" ", -1));
-        for (Path each : disks) {
-            builder.command().addAll(List.of("--disk", each + ",format=raw"));
-        }
+        disks.forEach(each -> builder.command().add("--disk=" + each));
         launch(builder);
     }
 
@@ -130,11 +155,12 @@ final class Machine {
         process().getOutputStream().flush();
     }
 
-    void awaitReady() throws Exception {
+    /** Returns the time since power-on. */
+    Duration awaitReady() throws Exception {
         await("State: +ready");
-        System.out.printf(
-                "%s is ready %d s after power-on%n",
-                name, Duration.ofNanos(System.nanoTime() - started).toSeconds());
+        Duration time = Duration.ofNanos(System.nanoTime() - started);
+        System.out.printf("%s is ready %d s after power-on%n", name, time.toSeconds());
+        return time;
     }
 
     String fingerprint() throws Exception {
@@ -206,10 +232,9 @@ final class Machine {
         assertThat(process().waitFor(Texts.PATIENCE)).isTrue();
     }
 
-    /** Loses what the machine's kernel has not written yet. */
     void cutPower() throws InterruptedException {
-        if (process != null) {
-            assertThat(process.destroyForcibly().waitFor(Texts.PATIENCE)).isTrue();
+        for (Process each : Stream.of(process, cache).filter(Objects::nonNull).toList()) {
+            assertThat(each.destroyForcibly().waitFor(Texts.PATIENCE)).isTrue();
         }
     }
 }
