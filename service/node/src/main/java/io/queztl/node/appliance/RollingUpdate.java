@@ -115,9 +115,8 @@ public final class RollingUpdate {
         if (alone) {
             checkRestart(runningOn(name));
         }
-        if (!file.version().equals(before.next())) {
-            file.install(systems, name, step);
-        }
+        // Also if the node has this version for its next boot: a power cut may have damaged it.
+        file.install(systems, name, step);
         for (NodeInfo member : members()) {
             if (!member.reachable()) {
                 throw new CommandException(
