@@ -182,7 +182,7 @@ class ApplianceDaemonTest {
         laptop.refused(16, "needs the role admin", "--remote=o", "appliance", "df");
     }
 
-    /** A real machine wrote the fixture, after its seed's token had been replaced and revoked. */
+    /** An appliance wrote the fixture, after its seed's token had been replaced and revoked. */
     @Test
     void dataOfVersion1_opens_andIsMaintainedThroughANodeThatJoinsByToken() throws Exception {
         Tool.run(
