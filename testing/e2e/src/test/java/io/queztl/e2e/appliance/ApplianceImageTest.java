@@ -356,13 +356,13 @@ class ApplianceImageTest {
         assertThat(machine.done("appliance", "log")).contains("queztl-trial.service: Failed");
         assertThat(kept(machine)).isEqualTo(sum);
 
+        assertThat(machine.dataFeatures()).contains("needs_recovery");
         machine.pressPowerButton();
+        assertThat(machine.dataFeatures()).doesNotContain("needs_recovery");
         machine.start(machine.disk);
         machine.awaitReady();
         assertThat(machine.done("ps", "-a", "--json")).contains("host shut down");
-        assertThat(machine.done("appliance", "log"))
-                .contains("Unmounting")
-                .doesNotContain("Failed unmounting");
+
         assertThat(machine.done("appliance", "df", "-v")).contains("keeper");
         assertThat(machine.done("appliance", "doctor")).containsPattern("ok +confinement");
     }

@@ -222,6 +222,18 @@ final class Machine {
         return builder;
     }
 
+    /**
+     * Returns the ext4 features of the data partition; "needs_recovery" stays until it is
+     * unmounted.
+     */
+    String dataFeatures() throws Exception {
+        return Tool.run(
+                "sh",
+                "-c",
+                "dumpe2fs -h \"$0?offset=$(($(partx -gro START -n 4 \"$0\") * 512))\" | grep 'Filesystem features'",
+                disk.toString());
+    }
+
     void pressPowerButton() throws Exception {
         host.done("stop", "-t", "600", name);
         awaitOff();
