@@ -416,7 +416,18 @@ class ApplianceImageTest {
                 update = update(later++);
             }
         }
+        // Random cuts seldom hit a rename, which leaves an empty entry and a file from fsck.
+        String version = UpdateFile.of(Path.of(update)).version();
+        machine.ssh(
+                "cd /boot && : >EFI/Linux/queztl_%s+1-0.efi && fallocate -l $(($(df -B1 --output=avail . | tail -n 1) - 1000000)) FSCK0099.REC"
+                        .formatted(version));
         assertThat(machine.done("appliance", "update", update)).contains("m11 runs version");
+        machine.cutPower();
+        machine.startWithVolatileCache();
+        machine.awaitReady();
+        assertThat(machine.done("appliance", "status"))
+                .containsPattern("m11 +%s +- +ready".formatted(version));
+        assertThat(machine.ssh("ls /boot")).doesNotContainIgnoringCase("FSCK");
         refused(machine, "not newer", update(1));
         machine.done("start", "keeper");
         assertThat(kept(machine)).isEqualTo(sum);
