@@ -11,6 +11,7 @@ import io.queztl.testkit.random.Seeds;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.time.Duration;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -161,5 +162,8 @@ class FuseConfinementTest extends FuseFixture {
         assertThat(device.lastError()).isNull();
         assertThat(outside.toFile().list()).containsExactly("secret");
         assertThat(outside.resolve("secret")).hasContent("secret");
+        // Without root, JUnit cannot delete an unreadable directory whose name is not UTF-8.
+        Process chmod = new ProcessBuilder("chmod", "-R", "u+rwX", shared.toString()).start();
+        assertThat(chmod.waitFor(Duration.ofMinutes(1))).isTrue();
     }
 }
