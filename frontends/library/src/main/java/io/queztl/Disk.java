@@ -4,6 +4,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.Images;
+import io.queztl.linux.Reasons;
 import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -64,7 +65,7 @@ public final class Disk {
             } catch (IOException e) {
                 throw new CommandException(
                         ErrorCode.HOST_FAILURE,
-                        "cannot create the disk %s: %s.".formatted(image, Images.reason(e)),
+                        "cannot create the disk %s: %s.".formatted(image, Reasons.withFile(e)),
                         e);
             }
         });

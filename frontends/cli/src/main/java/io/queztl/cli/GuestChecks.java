@@ -3,6 +3,7 @@ package io.queztl.cli;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.base.process.ConfinementMode;
@@ -201,7 +202,7 @@ final class GuestChecks {
             }
             return name + " has compiled a kernel";
         } finally {
-            CacheFolder.delete(work);
+            FileTrees.deleteQuietly(work);
         }
     }
 }

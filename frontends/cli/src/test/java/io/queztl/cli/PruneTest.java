@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.ImageReference;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.base.json.Json;
 import io.queztl.guests.oci.ImageStore;
@@ -126,7 +127,7 @@ class PruneTest extends CliFixture {
         assertThat(done("prune", "-f", "volumes", "disks", "own-images").lines())
                 .containsExactly(
                         "volumes data", "disks mine", "own-images docker.io/library/built:latest");
-        CacheFolder.delete(running);
+        FileTrees.deleteQuietly(running);
     }
 
     @Test

@@ -4,11 +4,12 @@ import io.queztl.api.access.AccessService;
 import io.queztl.api.access.TokenInfo;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.cluster.access.AccessStore;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -60,7 +61,7 @@ final class Access {
 
                 DurableFiles.createFolders(file.resolveSibling(".").normalize());
                 if (Files.isDirectory(file)) {
-                    CacheFolder.delete(file);
+                    FileTrees.deleteQuietly(file);
                 }
                 DurableFiles.write(file, AccessStore.newSecret() + "\n");
             }
@@ -69,8 +70,7 @@ final class Access {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "cannot read or create the token file %s: %s."
-                            .formatted(file, CacheFolder.reason(e)),
+                    "cannot read or create the token file %s: %s.".formatted(file, Reasons.of(e)),
                     e);
         }
     }

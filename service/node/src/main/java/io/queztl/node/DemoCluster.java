@@ -5,9 +5,9 @@ import io.queztl.api.cluster.NodeAddress;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.DemoNode;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.ProcessText;
@@ -161,8 +161,8 @@ public final class DemoCluster {
             all.forEach(ProcessHandle::destroyForcibly);
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100));
         }
-        CacheFolder.delete(folder);
-        CacheFolder.delete(RuntimeFolder.of(user).path().resolve(DemoNode.FOLDER));
+        FileTrees.deleteQuietly(folder);
+        FileTrees.deleteQuietly(RuntimeFolder.of(user).path().resolve(DemoNode.FOLDER));
         if (Files.exists(folder)) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,

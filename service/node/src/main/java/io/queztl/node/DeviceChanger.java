@@ -6,13 +6,13 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.Images;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Reasons;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
@@ -51,7 +51,7 @@ final class DeviceChanger {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "cannot change VM '%s': %s.".formatted(vm.title(), CacheFolder.reason(e)),
+                    "cannot change VM '%s': %s.".formatted(vm.title(), Reasons.of(e)),
                     e);
         }
     }

@@ -8,13 +8,13 @@ import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.AotCache;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.linux.DescriptorSocket;
+import io.queztl.linux.Reasons;
 import io.queztl.node.process.RunnerConnection;
 import io.queztl.node.process.StandbyRunner;
 import io.queztl.store.pool.PoolKey;
@@ -180,7 +180,7 @@ public final class Launcher {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "cannot start the VM's process: %s.".formatted(CacheFolder.reason(e)),
+                    "cannot start the VM's process: %s.".formatted(Reasons.of(e)),
                     e);
         }
     }

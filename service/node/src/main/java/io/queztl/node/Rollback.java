@@ -10,11 +10,11 @@ import io.queztl.api.spec.SharedRoot;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.devices.net.user.PortForward;
 import io.queztl.guests.oci.ImageMetadata;
 import io.queztl.guests.oci.RootDisk;
 import io.queztl.images.disk.ImageFormat;
+import io.queztl.linux.Reasons;
 import io.queztl.store.snapshot.CloneSpec;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.snapshot.SnapshotManifest;
@@ -74,7 +74,7 @@ final class Rollback {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "cannot roll back VM '%s': %s.".formatted(vm.title(), CacheFolder.reason(e)),
+                    "cannot roll back VM '%s': %s.".formatted(vm.title(), Reasons.of(e)),
                     e);
         }
         for (String disk : replaced) {

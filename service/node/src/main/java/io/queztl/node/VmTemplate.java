@@ -2,8 +2,8 @@ package io.queztl.node;
 
 import io.queztl.api.VmDefinition;
 import io.queztl.api.control.Operation;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.store.snapshot.CloneSpec;
@@ -72,6 +72,6 @@ public final class VmTemplate implements AutoCloseable {
     /** Deletes the template; its forks have their own links to its files. */
     @Override
     public void close() {
-        CacheFolder.delete(work);
+        FileTrees.deleteQuietly(work);
     }
 }

@@ -10,8 +10,8 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
+import io.queztl.linux.Reasons;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
@@ -108,7 +108,7 @@ final class VmUpdater {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "cannot change VM '%s': %s.".formatted(vm.title(), CacheFolder.reason(e)),
+                    "cannot change VM '%s': %s.".formatted(vm.title(), Reasons.of(e)),
                     e);
         }
     }

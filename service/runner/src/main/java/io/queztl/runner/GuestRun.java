@@ -8,11 +8,11 @@ import io.queztl.api.spec.RelaySettings;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.MemoryPromise;
 import io.queztl.base.process.OpenJars;
 import io.queztl.base.process.Privileges;
 import io.queztl.base.process.ShutdownHook;
+import io.queztl.linux.Reasons;
 import io.queztl.machine.memory.RamFile;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.runner.anchor.AnchorProcess;
@@ -459,7 +459,7 @@ final class GuestRun {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
                     "cannot write the log or the state of VM '%s': %s."
-                            .formatted(name, CacheFolder.reason(e)),
+                            .formatted(name, Reasons.of(e)),
                     e);
         }
     }

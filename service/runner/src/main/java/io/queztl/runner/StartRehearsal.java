@@ -14,6 +14,7 @@ import io.queztl.api.spec.Restart;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.DebugLog;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.base.process.HostIo;
@@ -60,7 +61,7 @@ final class StartRehearsal {
             try (DurableFiles.Draft _ = DurableFiles.draft(scratch)) {
                 run(home, vm, scratch, restores);
             } finally {
-                CacheFolder.delete(scratch);
+                FileTrees.deleteQuietly(scratch);
             }
         } catch (IOException | RuntimeException e) {
             DebugLog.ended(StartRehearsal.class, "the rehearsal of a start", e);

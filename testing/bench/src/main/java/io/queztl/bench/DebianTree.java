@@ -1,6 +1,7 @@
 package io.queztl.bench;
 
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.guests.debian.DebianSources;
 import io.queztl.guests.stock.Apt;
@@ -104,7 +105,7 @@ record DebianTree(String name, List<String> packages, Origin origin) {
             }
             return tree;
         } finally {
-            CacheFolder.delete(work);
+            FileTrees.deleteQuietly(work);
         }
     }
 

@@ -1,6 +1,6 @@
 package io.queztl.bench;
 
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -64,7 +64,7 @@ final class HostRoot {
             new MeasuredProcess(Platform.HOST.label(), command, limitSeconds)
                     .run(null, measurements, p -> {}, echo);
         } finally {
-            CacheFolder.delete(tree);
+            FileTrees.deleteQuietly(tree);
         }
     }
 

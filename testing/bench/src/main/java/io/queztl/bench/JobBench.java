@@ -1,6 +1,7 @@
 package io.queztl.bench;
 
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -127,6 +128,6 @@ final class JobBench {
             report.fail(job, engine.name(), String.valueOf(e.getMessage()));
         }
         engine.removeContainers();
-        CacheFolder.delete(work);
+        FileTrees.deleteQuietly(work);
     }
 }

@@ -2,6 +2,7 @@ package io.queztl.bench;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.guests.kernel.KernelStore;
@@ -100,7 +101,7 @@ public final class Main {
         try {
             Path folder = Files.createTempDirectory("queztl-bench");
             // Ctrl-C too leaves nothing behind.
-            Runtime.getRuntime().addShutdownHook(new Thread(() -> CacheFolder.delete(folder)));
+            Runtime.getRuntime().addShutdownHook(new Thread(() -> FileTrees.deleteQuietly(folder)));
             return new Main(options, folder).run();
         } catch (IOException | CommandException e) {
             System.err.println("bench: " + e.getMessage());

@@ -4,12 +4,12 @@ import io.queztl.api.Node;
 import io.queztl.api.VmInfo;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.CommandGroup;
 import io.queztl.cli.common.ListCommand;
 import io.queztl.cli.common.RemoveCommand;
+import io.queztl.linux.Reasons;
 import io.queztl.node.Nodes;
 import io.queztl.runner.ExitStatus;
 import io.queztl.store.vm.AsideRestore;
@@ -56,7 +56,7 @@ final class AsideCommands extends CommandGroup {
     private static CommandException failed(IOException e) {
         return new CommandException(
                 ErrorCode.HOST_FAILURE,
-                "cannot use the copies that are set aside: %s.".formatted(CacheFolder.reason(e)),
+                "cannot use the copies that are set aside: %s.".formatted(Reasons.of(e)),
                 e);
     }
 

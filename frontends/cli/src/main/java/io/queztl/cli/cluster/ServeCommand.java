@@ -4,12 +4,12 @@ import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.cluster.NodeName;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.Durations;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.NameCache;
 import io.queztl.base.process.ShutdownHook;
+import io.queztl.linux.Reasons;
 import io.queztl.node.serve.ServeOptions;
 import io.queztl.node.serve.ServedNode;
 import io.queztl.node.serve.SharedSecret;
@@ -181,9 +181,7 @@ final class ServeCommand implements Callable<Integer> {
                     "cannot read the secret from %s (%s); check --secret-file."
                             .formatted(
                                     secretFile,
-                                    Files.exists(secretFile)
-                                            ? CacheFolder.reason(e)
-                                            : "no such file"));
+                                    Files.exists(secretFile) ? Reasons.of(e) : "no such file"));
         }
     }
 

@@ -17,6 +17,7 @@ import io.queztl.images.disk.ImageInfo;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
 import io.queztl.images.disk.NbdServer;
+import io.queztl.linux.Reasons;
 import io.queztl.runner.ExitStatus;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -81,7 +82,7 @@ public final class ImageCommand extends CommandGroup {
             throw new CommandException(
                     ErrorCode.BAD_IMAGE, "the folder of " + e.getFile() + " does not exist.", e);
         } catch (IOException e) {
-            throw new CommandException(ErrorCode.BAD_IMAGE, Images.reason(e) + ".", e);
+            throw new CommandException(ErrorCode.BAD_IMAGE, Reasons.withFile(e) + ".", e);
         }
     }
 

@@ -8,7 +8,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.process.ByteText;
 import io.queztl.guests.stock.CloudSeed;
-import io.queztl.vmm.config.FileFailure;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -133,7 +133,7 @@ final class DiskBootOptions {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "--user-data: %s cannot be read: %s.".formatted(file, FileFailure.reason(e)),
+                    "--user-data: %s cannot be read: %s.".formatted(file, Reasons.of(e)),
                     e);
         }
     }

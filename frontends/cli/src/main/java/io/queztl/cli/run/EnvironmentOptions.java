@@ -5,7 +5,7 @@ import static io.queztl.base.CommandException.usage;
 import io.queztl.api.spec.UserText;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.vmm.config.FileFailure;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -108,7 +108,7 @@ public final class EnvironmentOptions {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "--env-file: %s cannot be read: %s.".formatted(file, FileFailure.reason(e)),
+                    "--env-file: %s cannot be read: %s.".formatted(file, Reasons.of(e)),
                     e);
         }
     }

@@ -2,11 +2,11 @@ package io.queztl.cli.space;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.Confirmation;
 import io.queztl.cli.common.Table;
+import io.queztl.linux.Reasons;
 import io.queztl.node.space.Category;
 import io.queztl.node.space.Inventory;
 import io.queztl.node.space.Item;
@@ -228,7 +228,7 @@ public final class PruneCommand implements Callable<Integer> {
         } catch (IOException e) {
             return io.fail(
                     ErrorCode.HOST_FAILURE,
-                    "cannot delete %s: %s.".formatted(item.name(), CacheFolder.reason(e)));
+                    "cannot delete %s: %s.".formatted(item.name(), Reasons.of(e)));
         }
         return ExitStatus.OK;
     }

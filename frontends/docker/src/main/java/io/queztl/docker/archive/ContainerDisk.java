@@ -2,7 +2,7 @@ package io.queztl.docker.archive;
 
 import io.queztl.api.control.Operation;
 import io.queztl.base.CommandException;
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
@@ -82,7 +82,7 @@ final class ContainerDisk implements Closeable {
             done = true;
         } finally {
             if (!done) {
-                CacheFolder.delete(folder);
+                FileTrees.deleteQuietly(folder);
             }
         }
         return new ContainerDisk(
@@ -122,7 +122,7 @@ final class ContainerDisk implements Closeable {
     @Override
     public void close() {
         if (copy != null) {
-            CacheFolder.delete(copy);
+            FileTrees.deleteQuietly(copy);
         }
     }
 }

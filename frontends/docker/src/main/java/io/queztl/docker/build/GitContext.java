@@ -1,6 +1,6 @@
 package io.queztl.docker.build;
 
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostProgram;
 import io.queztl.base.process.ProcessGuard;
@@ -91,7 +91,7 @@ record GitContext(String repository, String ref, String folder) {
                 pack(top, "", tar);
             }
         } finally {
-            CacheFolder.delete(checkout);
+            FileTrees.deleteQuietly(checkout);
         }
     }
 

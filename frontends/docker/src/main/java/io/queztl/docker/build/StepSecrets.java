@@ -1,6 +1,6 @@
 package io.queztl.docker.build;
 
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.files.WorkFolder;
@@ -148,7 +148,7 @@ final class StepSecrets implements Closeable {
     @Override
     public void close() {
         if (folder != null) {
-            CacheFolder.delete(folder);
+            FileTrees.deleteQuietly(folder);
         }
     }
 }

@@ -3,11 +3,10 @@ package io.queztl.docker.http;
 import io.queztl.api.request.Failures;
 import io.queztl.api.request.RequestException;
 import io.queztl.base.CommandException;
-import io.queztl.base.files.CacheFolder;
+import io.queztl.linux.Reasons;
 import io.queztl.vmm.config.VmException;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
-import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -144,7 +143,7 @@ public final class Routes {
             refusal =
                     new DockerException(
                             DockerException.FAILED,
-                            "I/O error on the host: %s.".formatted(reason(e)));
+                            "I/O error on the host: %s.".formatted(Reasons.withFile(e)));
         }
         if (refusal.status() == DockerException.FAILED) {
             Failures.log(exchange.method() + " " + exchange.path(), refusal.getMessage(), bug);
@@ -155,17 +154,6 @@ public final class Routes {
         }
         exchange.json(
                 refusal.status(), Map.of("message", Failures.shortened(refusal.getMessage())));
-    }
-
-    private static String reason(IOException e) {
-        return e instanceof FileSystemException f
-                ? "%s: %s"
-                        .formatted(
-                                f.getFile(),
-                                f instanceof NoSuchFileException
-                                        ? "no such file"
-                                        : CacheFolder.reason(f))
-                : CacheFolder.reason(e);
     }
 
     private Handler find(HttpExchange exchange, String path) throws DockerException, IOException {

@@ -4,6 +4,7 @@ import io.queztl.api.request.RequestException;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import java.io.IOException;
@@ -71,6 +72,6 @@ public final class ArchiveFolder implements AutoCloseable {
 
     @Override
     public void close() {
-        CacheFolder.delete(folder);
+        FileTrees.deleteQuietly(folder);
     }
 }

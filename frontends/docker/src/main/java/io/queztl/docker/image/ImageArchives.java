@@ -12,8 +12,8 @@ import io.queztl.docker.http.JsonLines;
 import io.queztl.docker.http.Routes;
 import io.queztl.guests.oci.ImagePacker;
 import io.queztl.guests.oci.ImageStore;
-import io.queztl.guests.registry.ImageErrors;
 import io.queztl.guests.registry.WebFile;
+import io.queztl.linux.Reasons;
 import io.queztl.vmm.boot.AnyCompression;
 import java.io.IOException;
 import java.io.InputStream;
@@ -66,7 +66,7 @@ public final class ImageArchives {
                 } catch (IOException e) {
                     throw new DockerException(
                             DockerException.FAILED,
-                            "cannot save image %s: %s.".formatted(word, ImageErrors.reason(e)));
+                            "cannot save image %s: %s.".formatted(word, Reasons.withFile(e)));
                 }
             }
             archive.write(exchange.stream("application/x-tar"));

@@ -7,11 +7,11 @@ import io.queztl.base.json.JsonObject;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
-import io.queztl.guests.registry.ImageErrors;
 import io.queztl.guests.registry.NoSuchImageException;
 import io.queztl.guests.registry.Registry;
 import io.queztl.guests.registry.RegistryLogin;
 import io.queztl.guests.registry.RetryPolicy;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -46,7 +46,7 @@ public final class RegistryRoutes {
                     e instanceof NoSuchImageException
                             ? DockerException.NOT_FOUND
                             : DockerException.FAILED,
-                    "cannot inspect image %s: %s.".formatted(image, ImageErrors.reason(e)));
+                    "cannot inspect image %s: %s.".formatted(image, Reasons.withFile(e)));
         }
     }
 

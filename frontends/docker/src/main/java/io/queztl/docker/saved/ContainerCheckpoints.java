@@ -6,7 +6,6 @@ import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.json.JsonObject;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
@@ -14,6 +13,7 @@ import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
 import io.queztl.docker.image.StoredImages;
+import io.queztl.linux.Reasons;
 import io.queztl.node.LocalNode;
 import io.queztl.store.snapshot.CloneSpec;
 import io.queztl.store.snapshot.SavedContainer;
@@ -127,7 +127,7 @@ public final class ContainerCheckpoints {
         } catch (IOException e) {
             throw new DockerException(
                     DockerException.FAILED,
-                    "cannot write checkpoint '%s': %s.".formatted(name, CacheFolder.reason(e)));
+                    "cannot write checkpoint '%s': %s.".formatted(name, Reasons.of(e)));
         } finally {
             if (resume && container.vm().running()) {
                 node.call(container.id(), new Operation.Resume());
@@ -186,7 +186,7 @@ public final class ContainerCheckpoints {
             throw new DockerException(
                     DockerException.FAILED,
                     "cannot restore checkpoint '%s' in %s: %s."
-                            .formatted(name, folder, CacheFolder.reason(e)));
+                            .formatted(name, folder, Reasons.of(e)));
         }
     }
 

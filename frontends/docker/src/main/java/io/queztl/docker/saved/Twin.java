@@ -6,9 +6,9 @@ import io.queztl.api.control.Operation;
 import io.queztl.api.spec.HealthCheckSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.DemoNode;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.files.WorkFolder;
@@ -85,7 +85,7 @@ final class Twin {
         try {
             new Twin(plan, folder.resolveSibling("twin"), runtime).run(key, folder, stalled);
         } finally {
-            CacheFolder.delete(runtime);
+            FileTrees.deleteQuietly(runtime);
         }
     }
 

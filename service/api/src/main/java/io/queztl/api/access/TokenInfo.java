@@ -2,12 +2,9 @@ package io.queztl.api.access;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
+import io.queztl.linux.Sha256;
 import java.time.Instant;
 import java.util.Collection;
-import java.util.HexFormat;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,14 +24,7 @@ public record TokenInfo(
 
     /** Returns what nodes store in place of a secret. */
     public static String hash(String secret) {
-        try {
-            return HexFormat.of()
-                    .formatHex(
-                            MessageDigest.getInstance("SHA-256")
-                                    .digest(secret.getBytes(StandardCharsets.UTF_8)));
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException(e);
-        }
+        return Sha256.hex(secret);
     }
 
     /** Returns whether it admits a client at some time. */

@@ -3,22 +3,17 @@ package io.queztl.base.files;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
-import java.nio.file.AccessDeniedException;
-import java.nio.file.FileSystemException;
-import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.SimpleFileVisitor;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /** The user's cache folder: {@code $XDG_CACHE_HOME/queztl}, or {@code ~/.cache/queztl}. */
 public final class CacheFolder {
@@ -96,7 +91,7 @@ public final class CacheFolder {
                     ErrorCode.HOST_FAILURE,
                     ("cannot create the cache folder %s (%s); set XDG_CACHE_HOME to a writable"
                                     + " folder.")
-                            .formatted(folder, reason(e)),
+                            .formatted(folder, Reasons.of(e)),
                     e);
         }
     }
@@ -143,41 +138,5 @@ public final class CacheFolder {
         } finally {
             threads.unlock();
         }
-    }
-
-    /** Deletes a folder recursively, and ignores failures. */
-    public static void delete(Path folder) {
-        try {
-            Files.walkFileTree(
-                    folder,
-                    new SimpleFileVisitor<>() {
-                        @Override
-                        public FileVisitResult visitFile(Path file, BasicFileAttributes a)
-                                throws IOException {
-                            Files.delete(file);
-                            return FileVisitResult.CONTINUE;
-                        }
-
-                        @Override
-                        public FileVisitResult postVisitDirectory(
-                                Path directory, @Nullable IOException e) throws IOException {
-                            Files.delete(directory);
-                            return FileVisitResult.CONTINUE;
-                        }
-                    });
-        } catch (IOException e) {
-            // Left in the cache; the next run tries again.
-        }
-        WorkFolder.ended(folder);
-    }
-
-    /** Returns the operating system's error text, without the file name that Java prepends. */
-    public static String reason(IOException e) {
-        if (e instanceof FileSystemException f && f.getReason() != null) {
-            return f.getReason();
-        }
-        return e instanceof AccessDeniedException
-                ? "permission denied"
-                : String.valueOf(e.getMessage());
     }
 }

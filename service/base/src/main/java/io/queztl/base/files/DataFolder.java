@@ -3,6 +3,7 @@ package io.queztl.base.files;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -47,7 +48,7 @@ public final class DataFolder {
         return new CommandException(
                 ErrorCode.HOST_FAILURE,
                 "%s: %s (%s); set XDG_DATA_HOME to a writable folder."
-                        .formatted(what, folder, CacheFolder.reason(e)),
+                        .formatted(what, folder, Reasons.of(e)),
                 e);
     }
 }

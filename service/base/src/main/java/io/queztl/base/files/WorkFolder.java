@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Temporary folders for work in progress. Each has a lock file next to it, held as long as the
  * creating process lives. Creating a folder deletes those whose lock is free. {@link
- * CacheFolder#delete} removes a folder and releases its lock.
+ * FileTrees#deleteQuietly} removes a folder and releases its lock.
  */
 public final class WorkFolder {
     private static final String LOCK = ".lock";
@@ -69,7 +69,7 @@ public final class WorkFolder {
             Files.setLastModifiedTime(folder, FileTime.from(Instant.now()));
         }
         DurableFiles.move(folder, gone);
-        CacheFolder.delete(gone);
+        FileTrees.deleteQuietly(gone);
         try {
             clean(parent, prefix);
         } catch (IOException e) {
@@ -183,12 +183,12 @@ public final class WorkFolder {
                     continue; // this process is confined
                 }
                 if (channel != null) {
-                    CacheFolder.delete(folder);
+                    FileTrees.deleteQuietly(folder);
                     Files.deleteIfExists(file);
                     channel.close();
                 }
             } else if (!all.contains(lockOf(file)) && isOld(file)) {
-                CacheFolder.delete(file);
+                FileTrees.deleteQuietly(file);
             }
         }
     }

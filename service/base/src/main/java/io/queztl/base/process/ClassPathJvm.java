@@ -4,6 +4,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
+import io.queztl.linux.Reasons;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -111,7 +112,7 @@ final class ClassPathJvm {
                 throw new CommandException(
                         ErrorCode.HOST_FAILURE,
                         "cannot prepare Queztl's jars in %s: %s; set XDG_CACHE_HOME to a writable folder."
-                                .formatted(cache.root(), CacheFolder.reason(e)),
+                                .formatted(cache.root(), Reasons.of(e)),
                         e);
             }
             return jvm;

@@ -1,6 +1,7 @@
 package io.queztl.base.process;
 
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -117,7 +118,7 @@ final class JarCache {
                 throw e;
             }
         } finally {
-            CacheFolder.delete(draft);
+            FileTrees.deleteQuietly(draft);
         }
         return file;
     }
@@ -126,7 +127,7 @@ final class JarCache {
         long oldest = Instant.now().minus(MAX_UNUSED).toEpochMilli();
         try (Stream<Path> folders = Files.list(root)) {
             folders.filter(each -> each.toFile().lastModified() < oldest)
-                    .forEach(CacheFolder::delete);
+                    .forEach(FileTrees::deleteQuietly);
         }
     }
 }

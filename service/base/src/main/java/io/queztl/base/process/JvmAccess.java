@@ -74,7 +74,7 @@ final class JvmAccess {
         for (Path path : paths(home.environment().get("LD_LIBRARY_PATH"))) {
             rules.allowDirectly(READ, path);
         }
-        for (String variable : List.of("QUEZTL_CONFINE_ALLOW", "QUEZTL_CHECKPOINTS")) {
+        for (String variable : List.of("QUEZTL_CONFINE_ALLOW", "QUEZTL_FAILPOINTS")) {
             for (Path path : paths(home.environment().get(variable))) {
                 rules.allowDirectly(CHANGE, path).allow(CHANGE | CONNECT | LISTEN, path);
             }

@@ -33,8 +33,8 @@ class WorkFolderTest {
         assertThat(other).exists();
         Path second = WorkFolder.make(parent, "run-");
         assertThat(mine).as("of this process").exists();
-        CacheFolder.delete(mine);
-        CacheFolder.delete(second);
+        FileTrees.deleteQuietly(mine);
+        FileTrees.deleteQuietly(second);
         try (var files = Files.list(parent)) {
             assertThat(files.map(f -> f.getFileName().toString()))
                     .containsExactlyInAnyOrder(".lock", "other-gone", "other-gone.lock");

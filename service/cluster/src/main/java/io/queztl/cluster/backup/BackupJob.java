@@ -4,14 +4,12 @@ import io.queztl.api.backup.BackupPlace;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
-import io.queztl.images.disk.Images;
+import io.queztl.linux.Reasons;
 import io.queztl.store.backup.DamagedBackupException;
 import io.queztl.store.backup.Pulse;
 import io.queztl.store.backup.Repository;
 import java.io.IOException;
 import java.io.InterruptedIOException;
-import java.nio.file.AccessDeniedException;
-import java.nio.file.NoSuchFileException;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.ExecutionException;
@@ -87,12 +85,7 @@ final class BackupJob implements Pulse {
     }
 
     private static String reason(IOException e) {
-        String text =
-                switch (e) {
-                    case NoSuchFileException missing -> missing.getFile() + " is missing";
-                    case AccessDeniedException denied -> "no permission for " + denied.getFile();
-                    default -> Images.reason(e).replaceFirst("\\.$", "");
-                };
+        String text = Reasons.withFile(e);
         return text.endsWith("No space left on device")
                 ? text + "; free some space and try again"
                 : text;

@@ -15,7 +15,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
-import io.queztl.base.process.Checkpoints;
+import io.queztl.base.process.Failpoints;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.ClusterStore;
@@ -221,7 +221,7 @@ public final class Backups implements BackupService, AutoCloseable {
                             new VmRestore(
                                     node, home, repository, vm, BackupJob.warnings(progress))) {
                         restore.stage();
-                        Checkpoints.reach(home, "backup-staged");
+                        Failpoints.reach(home, "backup-staged");
                         job.beat();
                         configuration.apply(node, progress).forEach(BackupJob.warnings(progress));
                         return restore.publish(

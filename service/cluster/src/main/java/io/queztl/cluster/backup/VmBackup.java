@@ -6,7 +6,7 @@ import io.queztl.api.spec.DiskVolumes;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.files.Home;
-import io.queztl.base.process.Checkpoints;
+import io.queztl.base.process.Failpoints;
 import io.queztl.cluster.checkpoint.Capture;
 import io.queztl.cluster.checkpoint.CheckpointPlan;
 import io.queztl.cluster.content.GuestPart;
@@ -71,7 +71,7 @@ final class VmBackup implements GuestSupply.Receiver {
             Instant taken = Instant.now().truncatedTo(ChronoUnit.MILLIS);
             List<DeltaSender.Source> sources =
                     capture.freeze(writer.earlierParts(), true, !folders.isEmpty());
-            Checkpoints.reach(home, "backup-frozen");
+            Failpoints.reach(home, "backup-frozen");
             copyFolders(true);
             capture.resume();
             List<Manifest.Part> parts = new ArrayList<>();
@@ -80,7 +80,7 @@ final class VmBackup implements GuestSupply.Receiver {
             }
             capture.disconnect();
             Manifest.Vm stored = describe(plan, parts);
-            Checkpoints.reach(home, "backup-stored");
+            Failpoints.reach(home, "backup-stored");
             capture.confirm();
             return writer.commit(
                     vm.id(),

@@ -9,8 +9,8 @@ import io.queztl.api.spec.VmSpecJson;
 import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.cluster.checkpoint.CheckpointPlan;
 import io.queztl.cluster.content.ContentReceiver;
@@ -292,6 +292,6 @@ final class VmRestore implements AutoCloseable {
     @Override
     public void close() {
         drafts.values().forEach(VolumeStore.Draft::close);
-        CacheFolder.delete(work);
+        FileTrees.deleteQuietly(work);
     }
 }

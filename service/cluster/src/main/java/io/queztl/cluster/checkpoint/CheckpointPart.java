@@ -9,6 +9,7 @@ import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.FailoverChange;
 import io.queztl.cluster.state.Failovers;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.linux.Reasons;
 import io.queztl.store.checkpoint.CheckpointCopy;
 import io.queztl.store.vm.StoredVm;
 import java.io.IOException;
@@ -117,7 +118,7 @@ public final class CheckpointPart implements ClusterPart {
                 cluster.log()
                         .accept(
                                 "cannot verify the checkpoint of VM %.12s: %s"
-                                        .formatted(vm, Recovery.reason(e)));
+                                        .formatted(vm, Reasons.withFile(e)));
             }
         }
     }

@@ -4,6 +4,7 @@ import io.queztl.api.needs.Action;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.linux.Reasons;
 import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.DeltaSender;
 import io.queztl.store.vm.StoredVm;
@@ -116,7 +117,7 @@ final class Feed implements AutoCloseable {
             boolean ofHolder = !(e instanceof Capture.Failure);
             supply = ofHolder ? null : supply;
             if (!closed) {
-                listener.failed(node, Recovery.reason(e), ofHolder);
+                listener.failed(node, Reasons.withFile(e), ofHolder);
             }
             return false;
         }

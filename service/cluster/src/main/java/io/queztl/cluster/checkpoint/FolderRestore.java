@@ -7,7 +7,7 @@ import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.cluster.content.ContentReceiver;
@@ -172,7 +172,7 @@ final class FolderRestore {
                                 own.createForDisk(volume, labels(file));
                                 Files.move(file, own.folder(volume).resolve(VolumePaths.DISK));
                             }
-                            CacheFolder.delete(draft.folder().resolve(STAGE));
+                            FileTrees.deleteQuietly(draft.folder().resolve(STAGE));
                         });
     }
 
@@ -214,7 +214,7 @@ final class FolderRestore {
         }
         vms.adopt(vm, name);
         vm.place(vm.place().with(Place.State.HERE));
-        CacheFolder.delete(vm.folder().resolve(STAGE));
+        FileTrees.deleteQuietly(vm.folder().resolve(STAGE));
     }
 
     /**

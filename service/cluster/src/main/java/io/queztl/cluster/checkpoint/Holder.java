@@ -5,11 +5,11 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.cluster.content.Download;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.linux.Reasons;
 import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.CheckpointCopy;
 import io.queztl.store.checkpoint.CopyUpdate;
@@ -138,7 +138,7 @@ final class Holder implements CheckpointPeer {
             return new Download(
                     update::receive, () -> holdings.commit(vm, update, next), update::close);
         } catch (IOException e) {
-            throw conflict(Recovery.reason(e));
+            throw conflict(Reasons.withFile(e));
         }
     }
 
@@ -161,9 +161,7 @@ final class Holder implements CheckpointPeer {
             } catch (IOException e) {
                 if (copy.damage() == null) {
                     throw new IOException(
-                            "it cannot set its own, newer checkpoint aside: "
-                                    + CacheFolder.reason(e),
-                            e);
+                            "it cannot set its own, newer checkpoint aside: " + Reasons.of(e), e);
                 }
             }
         }
@@ -274,7 +272,7 @@ final class Holder implements CheckpointPeer {
             checkpoint = intact(copy);
             holdings.contents(vm.id(), checkpoint);
         } catch (IOException | CommandException e) {
-            return Recovery.reason(e);
+            return Reasons.withFile(e);
         }
         try {
             folders.create(
@@ -303,7 +301,7 @@ final class Holder implements CheckpointPeer {
                     .service(node, CheckpointPeer.class)
                     .forward(vm.id(), cluster.self(), epoch);
         } catch (CommandException e) {
-            return Recovery.reason(e);
+            return Reasons.withFile(e);
         }
         return restoreFrom(cluster.self(), vm, epoch, lineage);
     }

@@ -2,6 +2,7 @@ package io.queztl.cluster.checkpoint;
 
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.CheckpointHolders.Holders;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -72,7 +73,7 @@ record HolderPoll<T>(Map<String, T> answers, List<String> failures) {
                                                 "node '%s' has no intact checkpoint"
                                                         .formatted(node)));
             } catch (ExecutionException e) {
-                failures.add(Recovery.reason(Objects.requireNonNullElse(e.getCause(), e)));
+                failures.add(Reasons.withFile(Objects.requireNonNullElse(e.getCause(), e)));
             }
         }
         return new HolderPoll<>(answers, failures);

@@ -1,7 +1,7 @@
 package io.queztl.cluster.checkpoint;
 
 import io.queztl.base.DebugLog;
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.store.checkpoint.Checkpoint;
@@ -94,7 +94,7 @@ final class Holdings implements AutoCloseable {
                     Stream.of(Objects.requireNonNullElse(links, new File[0]))
                             .map(File::toPath)
                             .filter(link -> !needed.contains(link))
-                            .forEach(CacheFolder::delete);
+                            .forEach(FileTrees::deleteQuietly);
                 });
     }
 
@@ -123,7 +123,7 @@ final class Holdings implements AutoCloseable {
     synchronized void sweep() {
         File[] left = root.toFile().listFiles((_, name) -> name.startsWith(OLD));
         Stream.of(Objects.requireNonNullElse(left, new File[0]))
-                .forEach(file -> CacheFolder.delete(file.toPath()));
+                .forEach(file -> FileTrees.deleteQuietly(file.toPath()));
     }
 
     private static void close(@Nullable CheckpointCopy copy) {

@@ -34,13 +34,6 @@ final class Recovery implements CheckpointRecovery {
         ancestry.verify(vm);
     }
 
-    /** Returns the message of a failure as a clause. */
-    static String reason(Throwable failure) {
-        boolean expected = failure instanceof IOException || failure instanceof CommandException;
-        return (expected ? String.valueOf(failure.getMessage()) : failure.toString())
-                .replaceFirst("\\.$", "");
-    }
-
     @Override
     public Fenced fence(String vm, long epoch) throws InterruptedException {
         Holders holders = cluster.store().latest().checkpoints().of(vm);

@@ -6,6 +6,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.FolderWriter;
 import io.queztl.base.files.Home;
 import io.queztl.guests.kernel.KernelStore;
@@ -113,7 +114,7 @@ public final class ContentReceiver implements ContentPeer {
                         store.add(work.resolve(file.digest()), file);
                     }
                 },
-                () -> CacheFolder.delete(work));
+                () -> FileTrees.deleteQuietly(work));
     }
 
     /** Creates received files in a folder. */

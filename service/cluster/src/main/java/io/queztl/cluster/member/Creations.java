@@ -1,6 +1,6 @@
 package io.queztl.cluster.member;
 
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.store.cluster.Clearance;
 import java.io.IOException;
@@ -29,7 +29,7 @@ public final class Creations {
 
     /** Deletes a VM's mark, once it has its folder or no record. */
     public void end(String id) {
-        CacheFolder.delete(folder.resolve(id));
+        FileTrees.deleteQuietly(folder.resolve(id));
     }
 
     /** Returns whether a VM has a mark. */

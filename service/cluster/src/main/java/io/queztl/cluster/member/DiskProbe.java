@@ -1,9 +1,9 @@
 package io.queztl.cluster.member;
 
 import io.queztl.base.DebugLog;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
+import io.queztl.linux.Reasons;
 import io.queztl.store.cluster.MemberFile;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -86,7 +86,7 @@ final class DiskProbe {
             } catch (NoSuchFileException e) {
                 DebugLog.ended(DiskProbe.class, "probing a folder that is not there", e);
             } catch (IOException e) {
-                String reason = CacheFolder.reason(e);
+                String reason = Reasons.of(e);
                 // A process that is out of descriptors can open nothing.
                 if (!isFull(folder, reason) && opens(Path.of("/dev/null"))) {
                     return "cannot write in %s: %s".formatted(folder, reason);

@@ -2,9 +2,8 @@ package io.queztl.cluster.member;
 
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.base.CommandException;
+import io.queztl.linux.Sha256;
 import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.security.SecureRandom;
 import java.util.Base64;
 import java.util.HexFormat;
@@ -75,13 +74,7 @@ record JoinToken(NodeAddress address, String fingerprint, String secret) {
 
     /** Returns the SHA-256 of a text, in hexadecimal. */
     static String hash(String text) {
-        try {
-            return HEX.formatHex(
-                    MessageDigest.getInstance("SHA-256")
-                            .digest(text.getBytes(StandardCharsets.UTF_8)));
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException(e);
-        }
+        return Sha256.hex(text);
     }
 
     /** Leaves out the secret. */

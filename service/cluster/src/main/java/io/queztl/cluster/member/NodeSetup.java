@@ -6,10 +6,10 @@ import io.queztl.api.rpc.RpcClient;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
-import io.queztl.base.process.Checkpoints;
+import io.queztl.base.process.Failpoints;
 import io.queztl.base.tls.Identity;
 import io.queztl.cluster.peer.TlsPeers;
 import io.queztl.cluster.raft.AddressBook;
@@ -100,11 +100,11 @@ final class NodeSetup {
                 } catch (CommandException e) {
                     if (!repeated
                             && (e.code() != ErrorCode.UNAVAILABLE || RpcClient.wasNotSent(e))) {
-                        CacheFolder.delete(folder);
+                        FileTrees.deleteQuietly(folder);
                     }
                     throw explained(e, token);
                 }
-                Checkpoints.reach(home, "join-admitted");
+                Failpoints.reach(home, "join-admitted");
                 Ledger ledger =
                         client.proxy(Replication.class, timeout).follow(0, Duration.ZERO).ledger();
                 write(cluster, self, key, Objects.requireNonNull(ledger));
@@ -203,9 +203,9 @@ final class NodeSetup {
     private void write(String cluster, Member self, Identity key, Ledger ledger)
             throws IOException {
         // Logs of an earlier membership may be left if the daemon was killed while it left.
-        CacheFolder.delete(folder.resolve("raft"));
+        FileTrees.deleteQuietly(folder.resolve("raft"));
         AddressBook.delete(folder);
-        CacheFolder.delete(Clearance.folder(home));
+        FileTrees.deleteQuietly(Clearance.folder(home));
         introduceVms();
         new LedgerFile(DataFolder.createPrivate(folder), format).save(ledger);
         new MemberFile(MemberFile.VERSION, cluster, self.name(), self.address(), key.encode())
@@ -275,8 +275,8 @@ final class NodeSetup {
 
     /** Deletes all of the node's cluster files. */
     void deleteAll() {
-        CacheFolder.delete(folder);
-        CacheFolder.delete(Clearance.folder(home));
+        FileTrees.deleteQuietly(folder);
+        FileTrees.deleteQuietly(Clearance.folder(home));
         Removals removals = VmStore.of(home).removals();
         removals.list().forEach(removals::forget);
     }

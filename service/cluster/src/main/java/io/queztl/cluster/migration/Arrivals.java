@@ -12,7 +12,7 @@ import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.LockFile;
-import io.queztl.base.process.Checkpoints;
+import io.queztl.base.process.Failpoints;
 import io.queztl.cluster.content.ContentReceiver;
 import io.queztl.cluster.content.Download;
 import io.queztl.cluster.member.Cluster;
@@ -143,7 +143,7 @@ final class Arrivals implements MigrationTarget {
         }
         new VmNetworking(cluster).checkTarget(arrival.spec());
         reconciler.asTarget(migration, () -> createFolder(migration, arrival));
-        Checkpoints.reach(cluster.home(), "daemon-target-created");
+        Failpoints.reach(cluster.home(), "daemon-target-created");
     }
 
     private StoredVm createFolder(Migration migration, Arrival arrival) throws IOException {
@@ -240,7 +240,7 @@ final class Arrivals implements MigrationTarget {
                     vms.arrive(vm, migration.id());
                     return vm;
                 });
-        Checkpoints.reach(cluster.home(), "daemon-target-accepted");
+        Failpoints.reach(cluster.home(), "daemon-target-accepted");
     }
 
     @Override

@@ -14,7 +14,7 @@ import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.process.Checkpoints;
+import io.queztl.base.process.Failpoints;
 import io.queztl.cluster.content.ContentPeer;
 import io.queztl.cluster.content.ContentSender;
 import io.queztl.cluster.content.GuestSupply;
@@ -293,12 +293,12 @@ final class Coordinator {
 
     private MigrationResult conclude(Migration migration, @Nullable Exception problem)
             throws InterruptedException {
-        Checkpoints.reach(cluster.home(), "daemon-concluding");
+        Failpoints.reach(cluster.home(), "daemon-concluding");
         boolean left = migration.hasSet(vm.place(), Place.State.LEFT);
         boolean arrived;
         try {
             arrived = awaitOutcome(migration);
-            Checkpoints.reach(cluster.home(), "daemon-concluded");
+            Failpoints.reach(cluster.home(), "daemon-concluded");
             awaitFollow();
         } catch (IOException | CommandException e) {
             if (vm.place().state() == Place.State.LEAVING) {
@@ -406,7 +406,7 @@ final class Coordinator {
     }
 
     private void reach(String step) throws InterruptedIOException {
-        Checkpoints.reach(cluster.home(), step);
+        Failpoints.reach(cluster.home(), step);
         requireNotCancelled();
     }
 

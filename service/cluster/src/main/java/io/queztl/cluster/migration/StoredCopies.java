@@ -5,7 +5,7 @@ import io.queztl.api.migration.MigrationIds;
 import io.queztl.api.resource.VolumeService;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.RuntimeFolder;
-import io.queztl.base.process.Checkpoints;
+import io.queztl.base.process.Failpoints;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.guests.oci.RootDisk;
 import io.queztl.linux.DurableFiles;
@@ -67,7 +67,7 @@ final class StoredCopies implements VmCopies {
 
     @Override
     public boolean settle(String vm, String migration) throws IOException, InterruptedException {
-        Checkpoints.reach(cluster.home(), "daemon-target-settling");
+        Failpoints.reach(cluster.home(), "daemon-target-settling");
         return endpoint.settle(vm, migration);
     }
 

@@ -2,7 +2,7 @@ package io.queztl.cluster.raft;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.cluster.replica.Ledger;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.Seat;
@@ -293,7 +293,7 @@ final class VoterDuty {
                 if (name.matches("[0-9]{1,18}")
                         && Long.parseLong(name) <= position
                         && Long.parseLong(name) != kept) {
-                    CacheFolder.delete(folder);
+                    FileTrees.deleteQuietly(folder);
                 }
             }
         }

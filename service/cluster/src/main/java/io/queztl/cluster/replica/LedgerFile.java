@@ -2,8 +2,8 @@ package io.queztl.cluster.replica;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -37,7 +37,7 @@ public final class LedgerFile {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
                     "cannot read %s: %s; restore it, or run 'queztl cluster leave --force' and join again."
-                            .formatted(file, CacheFolder.reason(e)),
+                            .formatted(file, Reasons.of(e)),
                     e);
         }
     }

@@ -2,7 +2,7 @@ package io.queztl.cluster.storage;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.process.Checkpoints;
+import io.queztl.base.process.Failpoints;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.Setting;
@@ -16,6 +16,7 @@ import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
 import io.queztl.images.disk.RbdName;
+import io.queztl.linux.Reasons;
 import io.queztl.store.vm.VmStore;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -86,7 +87,7 @@ public final class CephImages {
     void fill(RbdName name, DiskImage source, IntConsumer percent) throws IOException {
         ceph.create(name, source.size());
         try (DiskImage target = ceph.open(name, false)) {
-            Checkpoints.reach(cluster.home(), "storage-filling");
+            Failpoints.reach(cluster.home(), "storage-filling");
             DiskCopy.copy(source, target, percent);
             target.flush();
         }
@@ -125,7 +126,7 @@ public final class CephImages {
                         : ErrorCode.HOST_FAILURE;
         return new CommandException(
                 code,
-                "node '%s' cannot %s: %s.".formatted(cluster.self(), what, Images.reason(e)),
+                "node '%s' cannot %s: %s.".formatted(cluster.self(), what, Reasons.withFile(e)),
                 e);
     }
 }

@@ -10,8 +10,8 @@ import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.VolumeChange;
 import io.queztl.cluster.state.Volumes;
 import io.queztl.images.disk.CephException;
-import io.queztl.images.disk.Images;
 import io.queztl.images.disk.RbdName;
+import io.queztl.linux.Reasons;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
@@ -129,7 +129,7 @@ public final class ImageCollector implements ClusterPart {
         try {
             images.ceph().remove(RbdName.parse(location), true, _ -> {});
         } catch (IOException e) {
-            String reason = Images.reason(e);
+            String reason = Reasons.withFile(e);
             boolean repeated = last != null && last.reason().equals(reason);
             boolean missing =
                     e instanceof CephException known

@@ -5,6 +5,7 @@ import io.queztl.api.spec.DiskVolumes;
 import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.base.json.Json;
 import io.queztl.cluster.member.Cluster;
@@ -46,7 +47,7 @@ public final class RbdVolumes {
                 EmptyDisk.write(file, bytes);
                 creation.fill(file, _ -> {});
             } finally {
-                CacheFolder.delete(work);
+                FileTrees.deleteQuietly(work);
             }
             cluster.store()
                     .commit(

@@ -8,7 +8,7 @@ import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
-import io.queztl.base.process.Checkpoints;
+import io.queztl.base.process.Failpoints;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.VolumeChange;
@@ -102,7 +102,7 @@ public final class RootDisks {
             return admission.admit(vm);
         }
         try (CephImages.Creation root = create(id, pool, source, steps)) {
-            Checkpoints.reach(cluster.home(), "storage-cloned");
+            Failpoints.reach(cluster.home(), "storage-cloned");
             return admission.admit(vm.withSpec(SharedRoot.with(vm.spec(), root.name().toString())));
         }
     }
@@ -142,7 +142,7 @@ public final class RootDisks {
                         vm,
                         "its checkpoints have the local one; add --ha=off, and switch that on again afterwards");
                 RbdName root = copyRoot(vm, spec, pool);
-                Checkpoints.reach(cluster.home(), "storage-moved");
+                Failpoints.reach(cluster.home(), "storage-moved");
                 RestoredState.of(vm.folder()).pinOverlays(spec);
                 lock.writeDescription(
                         VmSpecJson.write(SharedRoot.with(spec, root.toString()), cluster.home()));

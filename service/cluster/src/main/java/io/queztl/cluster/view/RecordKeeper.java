@@ -3,13 +3,13 @@ package io.queztl.cluster.view;
 import io.queztl.api.VmDefinition;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.Creations;
 import io.queztl.cluster.network.VmNetworking;
 import io.queztl.cluster.state.VmChange;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.cluster.state.Volumes;
+import io.queztl.linux.Reasons;
 import io.queztl.store.vm.Place;
 import io.queztl.store.vm.Removals;
 import io.queztl.store.vm.StoredDefinition;
@@ -203,7 +203,7 @@ final class RecordKeeper {
                                             cluster.self()));
             vm.newcomer(false);
         } catch (IOException e) {
-            throw new CommandException(ErrorCode.HOST_FAILURE, CacheFolder.reason(e) + ".", e);
+            throw new CommandException(ErrorCode.HOST_FAILURE, Reasons.of(e) + ".", e);
         }
     }
 

@@ -13,8 +13,8 @@ import io.queztl.api.spec.PlacementSpec;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.cluster.checkpoint.CheckpointRecovery.Fenced;
 import io.queztl.cluster.state.FailoverChange;
 import io.queztl.cluster.state.MigrationChange;
@@ -382,7 +382,7 @@ class CheckpointPartTest extends HoldersFixture {
 
         // The restore fails after the folder has appeared, where the volume would be created.
         Path volumes = DataFolder.of(b.home).resolve("volumes");
-        CacheFolder.delete(volumes);
+        FileTrees.deleteQuietly(volumes);
         Files.createSymbolicLink(volumes, Path.of("missing"));
         assertThatThrownBy(() -> restore(b, fenced)).isInstanceOf(CommandException.class);
         assertThat(requireNonNull(b.local.store().folder(ID)).place().state())

@@ -7,7 +7,7 @@ import io.queztl.api.cluster.Invitations;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.cluster.NodeInfo;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.cluster.state.TestRecords;
 import io.queztl.cluster.state.VmChange;
 import org.junit.jupiter.api.Test;
@@ -30,7 +30,7 @@ class InvitationTest extends NodesFixture {
                 () -> invitations.invite(a.name, a.address));
 
         b.stop();
-        CacheFolder.delete(b.files());
+        FileTrees.deleteQuietly(b.files());
         b.start();
         await("b's silence", () -> !a.status().nodes().getLast().reachable());
         NodeAddress elsewhere = node().address;

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.api.cluster.NodeInfo;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.MemberChange;
 import io.queztl.cluster.state.MigrationChange;
@@ -244,7 +244,7 @@ class MembershipTest extends NodesFixture {
         TestNode c = joined(a);
         Seat old = a.store().latest().roster().seats().get("c");
         c.stop();
-        CacheFolder.delete(c.files().resolve("raft"));
+        FileTrees.deleteQuietly(c.files().resolve("raft"));
         c.start();
 
         await(

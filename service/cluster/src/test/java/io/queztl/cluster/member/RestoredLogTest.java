@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.cluster.state.Seat;
 import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
@@ -33,7 +33,7 @@ class RestoredLogTest extends NodesFixture {
 
     private static void restore(TestNode node, Path backup) throws Exception {
         node.stop();
-        CacheFolder.delete(node.files());
+        FileTrees.deleteQuietly(node.files());
         Files.move(backup, node.files());
     }
 

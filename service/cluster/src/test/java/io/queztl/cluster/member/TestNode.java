@@ -41,7 +41,7 @@ final class TestNode {
                         Map.of(
                                 "XDG_DATA_HOME", folder.toString(),
                                 "XDG_RUNTIME_DIR", folder.toString(),
-                                "QUEZTL_CHECKPOINTS", folder.toString(),
+                                "QUEZTL_FAILPOINTS", folder.toString(),
                                 "QUEZTL_CLUSTER_TIME_SCALE",
                                         System.getenv()
                                                 .getOrDefault("QUEZTL_CLUSTER_TIME_SCALE", "3")));

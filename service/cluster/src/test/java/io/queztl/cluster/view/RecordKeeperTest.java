@@ -7,7 +7,7 @@ import io.queztl.api.VmDefinition;
 import io.queztl.api.VmUpdate;
 import io.queztl.api.spec.PlacementSpec;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.cluster.member.Creations;
 import io.queztl.cluster.state.Damage;
 import io.queztl.cluster.state.FailoverChange;
@@ -92,7 +92,7 @@ class RecordKeeperTest extends ViewFixture {
     void missingFolder_keepsItsRecord_untilAUserRemovesTheVm() throws Exception {
         String lost = a.command().create(vm("lost").withNode("a")).key();
         a.command().create(vm("removed").withNode("a"));
-        CacheFolder.delete(a.local.store().path(lost));
+        FileTrees.deleteQuietly(a.local.store().path(lost));
         a.local.remove("removed", false);
 
         a.reconcile();

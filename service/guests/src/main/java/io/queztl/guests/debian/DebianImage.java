@@ -3,6 +3,7 @@ package io.queztl.guests.debian;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.guests.stock.Bundles;
 import io.queztl.guests.stock.StockInitramfs;
@@ -10,6 +11,7 @@ import io.queztl.images.tree.FileNode;
 import io.queztl.images.tree.FileTree;
 import io.queztl.images.tree.Spool;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -120,7 +122,7 @@ public record DebianImage(Path disk, String release, long bytes) {
     /** Removes the image from the cache; returns false if it is not cached. */
     public static boolean remove(CacheFolder cache) {
         boolean there = read(cache.folder(FOLDER)) != null;
-        CacheFolder.delete(cache.folder(FOLDER));
+        FileTrees.deleteQuietly(cache.folder(FOLDER));
         return there;
     }
 
@@ -136,9 +138,7 @@ public record DebianImage(Path disk, String release, long bytes) {
                     });
         } catch (IOException e) {
             throw new CommandException(
-                    ErrorCode.HOST_FAILURE,
-                    "cannot build Debian: %s.".formatted(CacheFolder.reason(e)),
-                    e);
+                    ErrorCode.HOST_FAILURE, "cannot build Debian: %s.".formatted(Reasons.of(e)), e);
         }
     }
 
@@ -196,10 +196,10 @@ public record DebianImage(Path disk, String release, long bytes) {
             try (OutputStream out = Files.newOutputStream(work.resolve(PROPERTIES))) {
                 facts.store(out, null);
             }
-            CacheFolder.delete(folder);
+            FileTrees.deleteQuietly(folder);
             DurableFiles.publishOver(work, folder);
         } finally {
-            CacheFolder.delete(work);
+            FileTrees.deleteQuietly(work);
         }
         DebianImage image = read(folder);
         if (image == null) {

@@ -4,6 +4,7 @@ import io.queztl.api.spec.Guest;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
 import io.queztl.base.files.WorkFolder;
@@ -15,6 +16,7 @@ import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Reasons;
 import io.queztl.store.snapshot.WarmStore;
 import java.io.File;
 import java.io.IOException;
@@ -113,7 +115,7 @@ public final class DistroImage {
             entries().stream()
                     .map(File::toPath)
                     .filter(file -> !file.equals(disk))
-                    .forEach(CacheFolder::delete);
+                    .forEach(FileTrees::deleteQuietly);
             return disk;
         } catch (IOException e) {
             if (DiskSpace.isBlamed(e, folder)) {
@@ -124,11 +126,11 @@ public final class DistroImage {
                     "cannot download %s: %s; try again, or set %s to another server."
                             .formatted(
                                     distro.name(),
-                                    CacheFolder.reason(e),
+                                    Reasons.of(e),
                                     distro.publisher().mirrorVariable()),
                     e);
         } finally {
-            CacheFolder.delete(work);
+            FileTrees.deleteQuietly(work);
         }
     }
 
@@ -175,7 +177,7 @@ public final class DistroImage {
     private CommandException hostFailure(String verb, IOException e) {
         return new CommandException(
                 ErrorCode.HOST_FAILURE,
-                "cannot %s the image in %s: %s.".formatted(verb, folder(), CacheFolder.reason(e)),
+                "cannot %s the image in %s: %s.".formatted(verb, folder(), Reasons.of(e)),
                 e);
     }
 }

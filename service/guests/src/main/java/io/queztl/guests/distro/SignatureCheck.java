@@ -6,7 +6,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.guests.registry.WebDownload;
-import io.queztl.vmm.config.FileFailure;
+import io.queztl.linux.Reasons;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -70,7 +70,7 @@ final class SignatureCheck {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
                     "cannot get %s: %s; set %s to a file with the publisher's key."
-                            .formatted(keyName, FileFailure.reason(e), KEYRING),
+                            .formatted(keyName, Reasons.of(e), KEYRING),
                     e);
         }
         keys = Files.write(work.resolve("keys.gpg"), published);

@@ -1,6 +1,7 @@
 package io.queztl.guests.kernel;
 
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.guests.stock.AptSources;
 import io.queztl.guests.stock.Bundles;
@@ -84,7 +85,7 @@ public final class DebianSource implements AutoCloseable {
             found = lists.version(lists.update(List.of(PACKAGE)));
         } finally {
             if (found.isEmpty()) {
-                CacheFolder.delete(folder);
+                FileTrees.deleteQuietly(folder);
             }
         }
         work = folder;
@@ -126,7 +127,7 @@ public final class DebianSource implements AutoCloseable {
 
     /** Unpacks the needed files from an archive with a single top-level folder. */
     private static void unpack(Path archive, Path top) throws IOException {
-        CacheFolder.delete(top);
+        FileTrees.deleteQuietly(top);
         try (InputStream in = new BufferedInputStream(Files.newInputStream(archive), 1 << 16);
                 TarArchiveInputStream tar = new TarArchiveInputStream(new XZInputStream(in))) {
             TarArchiveEntry entry;
@@ -168,14 +169,14 @@ public final class DebianSource implements AutoCloseable {
     /** Deletes the source and its build output. */
     void delete() throws IOException {
         Files.deleteIfExists(mark);
-        CacheFolder.delete(top);
+        FileTrees.deleteQuietly(top);
     }
 
     /** Deletes apt's working folder. */
     @Override
     public void close() {
         if (work != null) {
-            CacheFolder.delete(work);
+            FileTrees.deleteQuietly(work);
         }
     }
 }

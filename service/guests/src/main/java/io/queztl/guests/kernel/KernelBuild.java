@@ -8,13 +8,10 @@ import io.queztl.guests.stock.AptException;
 import io.queztl.guests.stock.AptSources;
 import io.queztl.guests.stock.Bundles;
 import io.queztl.guests.stock.StockModules;
+import io.queztl.linux.Sha256;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -150,15 +147,7 @@ public final class KernelBuild {
 
     /** Returns a hash of the source version and the options. */
     private static String made(String version, KernelConfig options) {
-        try {
-            String all = RECIPE + "\n" + version + "\n" + options;
-            byte[] sum =
-                    MessageDigest.getInstance("SHA-256")
-                            .digest(all.getBytes(StandardCharsets.UTF_8));
-            return HexFormat.of().formatHex(sum);
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException(e);
-        }
+        return Sha256.hex(RECIPE + "\n" + version + "\n" + options);
     }
 
     private OwnKernel make(KernelSource source, KernelConfig options, String made)

@@ -3,8 +3,8 @@ package io.queztl.guests.kernel;
 import io.queztl.api.spec.Digest;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.FolderWriter;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
@@ -14,6 +14,7 @@ import io.queztl.guests.stock.StockModules;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.LinuxException;
 import io.queztl.linux.Names;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -190,7 +191,7 @@ public final class KernelStore {
             try {
                 DurableFiles.move(folder, trash.resolve(name));
             } finally {
-                CacheFolder.delete(trash);
+                FileTrees.deleteQuietly(trash);
             }
         } catch (IOException e) {
             throw failed("cannot delete kernel '%s'".formatted(name), e);
@@ -289,7 +290,7 @@ public final class KernelStore {
                 }
                 return get(name);
             } finally {
-                CacheFolder.delete(folder);
+                FileTrees.deleteQuietly(folder);
             }
         } catch (IOException | LinuxException e) {
             throw failed("cannot store the kernel in " + root, e);
@@ -301,7 +302,7 @@ public final class KernelStore {
                 e instanceof NoSuchFileException missing
                         ? missing.getFile() + " is missing"
                         : e instanceof IOException io
-                                ? CacheFolder.reason(io)
+                                ? Reasons.of(io)
                                 : String.valueOf(e.getMessage());
         return new CommandException(
                 ErrorCode.HOST_FAILURE,

@@ -1,7 +1,7 @@
 package io.queztl.guests.mirror;
 
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -53,7 +53,7 @@ public final class PackageIndex {
                                 new Entry(suite, each.get("Version"), each.text(FIELDS)),
                                 Entry::orBetter));
             } catch (IOException e) {
-                problems.add(CacheFolder.reason(e));
+                problems.add(Reasons.of(e));
                 if (Thread.currentThread().isInterrupted()) {
                     return;
                 }

@@ -1,6 +1,6 @@
 package io.queztl.guests.mirror;
 
-import io.queztl.base.files.CacheFolder;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -59,7 +59,7 @@ public record Repository(
         try {
             text = new String(Files.readAllBytes(file), StandardCharsets.UTF_8);
         } catch (IOException e) {
-            throw new IOException("cannot read %s (%s)".formatted(file, CacheFolder.reason(e)), e);
+            throw new IOException("cannot read %s (%s)".formatted(file, Reasons.of(e)), e);
         }
         List<Repository> all = new ArrayList<>();
         for (Stanza entry : Stanza.all(file.toString().endsWith(".list") ? stanzas(text) : text)) {

@@ -3,10 +3,10 @@ package io.queztl.guests.mirror;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.queztl.api.spec.Digest;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.guests.Resource;
 import io.queztl.guests.registry.WebDownload;
+import io.queztl.linux.Reasons;
 import java.io.BufferedInputStream;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -119,7 +119,7 @@ final class SignedSuite {
             try {
                 keys.add(Files.readAllBytes(file));
             } catch (IOException e) {
-                String reason = Files.exists(file) ? CacheFolder.reason(e) : "no such file";
+                String reason = Files.exists(file) ? Reasons.of(e) : "no such file";
                 String problem = "cannot read the keyring %s (%s)".formatted(file, reason);
                 if (!named.isEmpty()) {
                     throw new IOException(problem, e);

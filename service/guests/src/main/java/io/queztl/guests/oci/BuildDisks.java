@@ -1,6 +1,6 @@
 package io.queztl.guests.oci;
 
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageFormat;
@@ -233,6 +233,6 @@ public final class BuildDisks implements Closeable {
 
     @Override
     public void close() {
-        CacheFolder.delete(folder);
+        FileTrees.deleteQuietly(folder);
     }
 }

@@ -1,7 +1,7 @@
 package io.queztl.guests.oci;
 
 import io.queztl.api.spec.Digest;
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.json.JsonObject;
 import io.queztl.linux.DurableFiles;
 import java.io.IOException;
@@ -95,7 +95,7 @@ public record ImageBlobs(Blob manifest, Blob config, List<Layer> layers, String 
      * comes last.
      */
     void writeTo(Path home) throws IOException {
-        CacheFolder.delete(home.resolve(FACTS));
+        FileTrees.deleteQuietly(home.resolve(FACTS));
         Properties facts = new Properties();
         facts.setProperty("version", VERSION);
         facts.setProperty("origin", origin);
@@ -105,7 +105,7 @@ public record ImageBlobs(Blob manifest, Blob config, List<Layer> layers, String 
             share(blob.file(), layerFile(home, blob.digest()));
         }
         byte[] document = Files.readAllBytes(manifest.file());
-        CacheFolder.delete(home.resolve(MANIFEST));
+        FileTrees.deleteQuietly(home.resolve(MANIFEST));
         DurableFiles.write(home.resolve(MANIFEST), document);
         ImageFiles.store(facts, home.resolve(FACTS));
     }
@@ -115,7 +115,7 @@ public record ImageBlobs(Blob manifest, Blob config, List<Layer> layers, String 
      * there is one.
      */
     static void share(Path layer, Path target) throws IOException {
-        CacheFolder.delete(target);
+        FileTrees.deleteQuietly(target);
         Path source = layer;
         try (var images = Files.list(target.resolveSibling(".."))) {
             for (Path image : images.toList()) {

@@ -6,8 +6,8 @@ import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
 import io.queztl.guests.oci.ImageFolder.Name;
-import io.queztl.guests.registry.ImageErrors;
 import io.queztl.linux.AccessRules;
+import io.queztl.linux.Reasons;
 import io.queztl.store.snapshot.WarmStore;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -248,7 +248,7 @@ final class ImageCatalog {
     private void warn(String what, IOException e) {
         progress.accept(
                 "cannot move %s from the cache to %s (%s); do not delete the cache yet"
-                        .formatted(what, own.root(), ImageErrors.reason(e)));
+                        .formatted(what, own.root(), Reasons.withFile(e)));
     }
 
     /**

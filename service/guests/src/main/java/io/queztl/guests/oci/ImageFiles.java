@@ -1,8 +1,9 @@
 package io.queztl.guests.oci;
 
 import io.queztl.api.spec.ImageConfig;
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Reasons;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -60,7 +61,7 @@ final class ImageFiles {
         } catch (NoSuchFileException e) {
             throw new IOException(file + " is missing", e);
         } catch (IOException e) {
-            throw new IOException("cannot use " + file + ": " + CacheFolder.reason(e), e);
+            throw new IOException("cannot use " + file + ": " + Reasons.of(e), e);
         } catch (NumberFormatException e) {
             throw new IOException(file + " is incomplete", e);
         }
@@ -103,7 +104,7 @@ final class ImageFiles {
         ByteArrayOutputStream text = new ByteArrayOutputStream();
         properties.store(text, null);
         if (Files.isDirectory(target)) {
-            CacheFolder.delete(target);
+            FileTrees.deleteQuietly(target);
         }
         DurableFiles.write(target, text.toByteArray());
     }

@@ -1,7 +1,7 @@
 package io.queztl.guests.oci;
 
 import io.queztl.api.spec.Digest;
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.linux.DurableFiles;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -155,13 +155,13 @@ final class ImageFolder {
         try {
             making.make(work);
             if (!exists) {
-                CacheFolder.delete(home(digest));
+                FileTrees.deleteQuietly(home(digest));
                 DurableFiles.publish(work, home(digest));
             } else if (ImageBlobs.read(work, digest) instanceof ImageBlobs blobs) {
                 blobs.writeTo(home(digest));
             }
         } finally {
-            CacheFolder.delete(work);
+            FileTrees.deleteQuietly(work);
         }
     }
 
@@ -179,7 +179,7 @@ final class ImageFolder {
     boolean removeName(String reference) throws IOException {
         Path file = file(reference);
         if (Files.isDirectory(file)) {
-            CacheFolder.delete(file);
+            FileTrees.deleteQuietly(file);
             return true;
         }
         return name(reference) != null && DurableFiles.delete(file);
@@ -200,7 +200,7 @@ final class ImageFolder {
             String name = String.valueOf(file.getFileName());
             if (name.startsWith(NEW)
                     || known && name.matches("sha(256|512)-.*") && !used.contains(file)) {
-                CacheFolder.delete(file);
+                FileTrees.deleteQuietly(file);
             }
         }
     }

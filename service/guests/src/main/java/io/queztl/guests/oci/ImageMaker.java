@@ -3,12 +3,12 @@ package io.queztl.guests.oci;
 import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.ImageConfig;
 import io.queztl.base.json.JsonObject;
-import io.queztl.guests.registry.ImageErrors;
 import io.queztl.guests.registry.Registry;
 import io.queztl.images.ext4.Ext4Writer;
 import io.queztl.images.tree.FileNode;
 import io.queztl.images.tree.FileTree;
 import io.queztl.images.tree.Spool;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -181,7 +181,7 @@ final class ImageMaker {
             }
             downloads.discard(layer.digest());
             throw new IOException(
-                    "its layer %d is invalid: %s".formatted(i + 1, ImageErrors.reason(e)), e);
+                    "its layer %d is invalid: %s".formatted(i + 1, Reasons.withFile(e)), e);
         }
     }
 

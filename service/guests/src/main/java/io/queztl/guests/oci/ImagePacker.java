@@ -3,6 +3,7 @@ package io.queztl.guests.oci;
 import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.ImageConfig;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.base.json.JsonObject;
 import java.io.BufferedOutputStream;
@@ -256,6 +257,6 @@ public final class ImagePacker implements AutoCloseable {
 
     @Override
     public void close() {
-        CacheFolder.delete(folder);
+        FileTrees.deleteQuietly(folder);
     }
 }

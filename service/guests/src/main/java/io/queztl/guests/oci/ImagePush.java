@@ -7,12 +7,12 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.JsonObject;
-import io.queztl.guests.registry.ImageErrors;
 import io.queztl.guests.registry.LayerProgress;
 import io.queztl.guests.registry.Registry;
 import io.queztl.guests.registry.RegistryLogin;
 import io.queztl.guests.registry.RegistryPush;
 import io.queztl.guests.registry.RetryPolicy;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.LinkedHashMap;
@@ -92,7 +92,7 @@ public final class ImagePush {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.BAD_IMAGE,
-                    "cannot push image %s: %s.".formatted(target, ImageErrors.reason(e)),
+                    "cannot push image %s: %s.".formatted(target, Reasons.withFile(e)),
                     e);
         }
     }

@@ -7,9 +7,9 @@ import io.queztl.api.spec.ImageReference;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.FolderWriter;
 import io.queztl.base.files.Home;
-import io.queztl.guests.registry.ImageErrors;
 import io.queztl.guests.registry.LayerProgress;
 import io.queztl.guests.registry.Registry;
 import io.queztl.guests.registry.RegistryLogin;
@@ -18,6 +18,7 @@ import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.linux.AccessRules;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Reasons;
 import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -192,7 +193,7 @@ public final class ImageStore {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.BAD_IMAGE,
-                    "cannot use image %s: %s.".formatted(reference, ImageErrors.reason(e)),
+                    "cannot use image %s: %s.".formatted(reference, Reasons.withFile(e)),
                     e);
         }
     }
@@ -290,7 +291,7 @@ public final class ImageStore {
             readCopy("", folder);
             return null;
         } catch (IOException e) {
-            return "the copy of its image is damaged: " + ImageErrors.reason(e);
+            return "the copy of its image is damaged: " + Reasons.withFile(e);
         }
     }
 
@@ -326,7 +327,7 @@ public final class ImageStore {
             try {
                 whole.accept(entry.image());
             } catch (IOException e) {
-                damaged.accept(entry, ImageErrors.reason(e));
+                damaged.accept(entry, Reasons.withFile(e));
             }
         }
     }
@@ -532,7 +533,7 @@ public final class ImageStore {
             DurableFiles.publish(work.resolve(ImageFiles.DISK), raw);
             return raw;
         } finally {
-            CacheFolder.delete(work);
+            FileTrees.deleteQuietly(work);
         }
     }
 
@@ -546,7 +547,7 @@ public final class ImageStore {
                 reference,
                 () -> {
                     boolean there = catalog.remove(reference.toString());
-                    CacheFolder.delete(layers());
+                    FileTrees.deleteQuietly(layers());
                     return there;
                 });
     }

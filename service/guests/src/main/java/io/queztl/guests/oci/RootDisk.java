@@ -2,8 +2,8 @@ package io.queztl.guests.oci;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.images.disk.DiskImage;
@@ -12,6 +12,7 @@ import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
 import io.queztl.images.ext4.Ext4Growth;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Reasons;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.vmm.config.DiskConfig;
 import java.io.File;
@@ -322,14 +323,14 @@ public final class RootDisk {
             Images.record(part, ImageFormat.QCOW2);
             Images.place(part, file);
         } finally {
-            CacheFolder.delete(work);
+            FileTrees.deleteQuietly(work);
         }
     }
 
     private static CommandException failed(Path file, IOException e) {
         return new CommandException(
                 ErrorCode.HOST_FAILURE,
-                "cannot create the disk %s: %s.".formatted(file, Images.reason(e)),
+                "cannot create the disk %s: %s.".formatted(file, Reasons.withFile(e)),
                 e);
     }
 }

@@ -1,6 +1,7 @@
 package io.queztl.guests.oci;
 
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.HostFile;
 import io.queztl.linux.LinuxException;
@@ -228,7 +229,7 @@ public final class StepStore {
                 String name = file.getFileName().toString();
                 // Other dot files belong to builds in progress.
                 if (!used.contains(name) && name.matches("[^.].*|\\.part.*")) {
-                    CacheFolder.delete(file);
+                    FileTrees.deleteQuietly(file);
                 }
             }
         }

@@ -3,6 +3,7 @@ package io.queztl.guests.offline;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.guests.Resource;
 import io.queztl.guests.debian.DebianImage;
@@ -15,6 +16,7 @@ import io.queztl.guests.stock.Provenance;
 import io.queztl.guests.stock.StockFirmware;
 import io.queztl.guests.stock.StockGuest;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Reasons;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -126,11 +128,11 @@ public final class Export {
                                     folder,
                                     e instanceof AptException
                                             ? AptException.describe(e)
-                                            : CacheFolder.reason(e)),
+                                            : Reasons.of(e)),
                     e);
         } finally {
             if (downloads != null) {
-                CacheFolder.delete(downloads);
+                FileTrees.deleteQuietly(downloads);
             }
             downloads = null;
             packages = null;
@@ -165,7 +167,7 @@ public final class Export {
         progress.accept("exporting " + part);
         // A name without a random suffix: the next export deletes what a killed one has left.
         Path work = top.resolve("." + part.folder + DurableFiles.PART);
-        CacheFolder.delete(work);
+        FileTrees.deleteQuietly(work);
         Files.createDirectory(work);
         try {
             switch (part) {
@@ -177,10 +179,10 @@ public final class Export {
                 case DEBIAN -> DebianImage.export(cache, work, progress);
             }
             makeReadable(work);
-            CacheFolder.delete(top.resolve(part.folder));
+            FileTrees.deleteQuietly(top.resolve(part.folder));
             DurableFiles.publish(work, top.resolve(part.folder));
         } finally {
-            CacheFolder.delete(work);
+            FileTrees.deleteQuietly(work);
         }
     }
 

@@ -4,6 +4,7 @@ import io.queztl.api.spec.ImageReference;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
@@ -48,7 +49,7 @@ public final class LoginCheck {
             throw new CommandException(
                     ErrorCode.BAD_IMAGE,
                     "cannot check the login with registry %s: %s."
-                            .formatted(name, ImageErrors.reason(e)),
+                            .formatted(name, Reasons.withFile(e)),
                     e);
         }
     }

@@ -3,6 +3,7 @@ package io.queztl.guests.registry;
 import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.ImageReference;
 import io.queztl.base.files.Home;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -113,8 +114,7 @@ public final class Registry implements ImageSource, AutoCloseable {
                 if (Thread.currentThread().isInterrupted()) {
                     throw e;
                 }
-                String failure =
-                        "the mirror %s failed: %s".formatted(mirror, ImageErrors.reason(e));
+                String failure = "the mirror %s failed: %s".formatted(mirror, Reasons.withFile(e));
                 progress.accept(failure);
                 failures.append("; ").append(failure);
             }
@@ -125,7 +125,7 @@ public final class Registry implements ImageSource, AutoCloseable {
             if (failures.isEmpty()) {
                 throw e;
             }
-            String message = ImageErrors.reason(e) + failures;
+            String message = Reasons.withFile(e) + failures;
             throw e instanceof NoSuchImageException
                     ? new NoSuchImageException(message)
                     : new IOException(message, e);

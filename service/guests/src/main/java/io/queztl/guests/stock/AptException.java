@@ -1,6 +1,6 @@
 package io.queztl.guests.stock;
 
-import io.queztl.base.files.CacheFolder;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 
 /** A package could not be fetched. Carries the problem and a remedy, each as a clause. */
@@ -23,6 +23,6 @@ public final class AptException extends IOException {
     public static String describe(IOException e) {
         return e instanceof AptException apt
                 ? apt.getMessage() + "; " + apt.advice
-                : CacheFolder.reason(e) + "; check that 'apt-get update' works";
+                : Reasons.of(e) + "; check that 'apt-get update' works";
     }
 }

@@ -2,8 +2,8 @@ package io.queztl.guests.stock;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -52,8 +52,7 @@ public record AptSources(@Nullable Path file, String key) {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "cannot read the %s file %s (%s)."
-                            .formatted(VARIABLE, name, CacheFolder.reason(e)),
+                    "cannot read the %s file %s (%s).".formatted(VARIABLE, name, Reasons.of(e)),
                     e);
         }
     }

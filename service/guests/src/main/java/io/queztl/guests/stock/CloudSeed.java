@@ -7,11 +7,11 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.json.Json;
 import io.queztl.base.process.ByteText;
 import io.queztl.images.archive.IsoWriter;
+import io.queztl.linux.Sha256;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
@@ -194,14 +194,10 @@ public record CloudSeed(
     }
 
     private String id(byte[] data) {
-        try {
-            MessageDigest sum = MessageDigest.getInstance("SHA-256");
-            sum.update(utf8(String.valueOf(firstBoot.hostName())));
-            sum.update((byte) 0);
-            return HexFormat.of().formatHex(sum.digest(data)).substring(0, ID_LETTERS);
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException(e);
-        }
+        MessageDigest sum = Sha256.create();
+        sum.update(utf8(String.valueOf(firstBoot.hostName())));
+        sum.update((byte) 0);
+        return HexFormat.of().formatHex(sum.digest(data)).substring(0, ID_LETTERS);
     }
 
     private static byte[] utf8(String text) {

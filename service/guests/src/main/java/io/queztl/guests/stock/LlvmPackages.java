@@ -3,6 +3,7 @@ package io.queztl.guests.stock;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.linux.DurableFiles;
@@ -104,10 +105,10 @@ public final class LlvmPackages {
                     work,
                     progress);
             DurableFiles.syncTree(work.resolve(ROOT));
-            CacheFolder.delete(root);
+            FileTrees.deleteQuietly(root);
             DurableFiles.move(work.resolve(ROOT), root);
         } finally {
-            CacheFolder.delete(work);
+            FileTrees.deleteQuietly(work);
         }
     }
 

@@ -1,10 +1,10 @@
 package io.queztl.guests.stock;
 
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.guests.mirror.PackageIndex;
 import io.queztl.guests.mirror.Repository;
 import io.queztl.guests.mirror.Stanza;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -99,7 +99,7 @@ final class MirrorPackages implements PackageSource {
         try {
             return index().download(packageName);
         } catch (IOException e) {
-            throw new AptException(CacheFolder.reason(e), advice);
+            throw new AptException(Reasons.of(e), advice);
         }
     }
 }

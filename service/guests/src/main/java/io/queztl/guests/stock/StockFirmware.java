@@ -3,6 +3,7 @@ package io.queztl.guests.stock;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.FolderWriter;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
@@ -111,7 +112,7 @@ public record StockFirmware(Path rom, @Nullable Path variables) {
             files.write(work);
             cache.locked(FOLDER, () -> keepAll(sources(name), work, folder));
         } finally {
-            CacheFolder.delete(work);
+            FileTrees.deleteQuietly(work);
         }
     }
 
@@ -173,7 +174,7 @@ public record StockFirmware(Path rom, @Nullable Path variables) {
                     progress);
             return keepAll(sources, unpacked, folder);
         } finally {
-            CacheFolder.delete(work);
+            FileTrees.deleteQuietly(work);
         }
     }
 
@@ -218,7 +219,7 @@ public record StockFirmware(Path rom, @Nullable Path variables) {
     private static void keep(Path file, Path from, Path to) throws IOException {
         Path target = to.resolve(from.relativize(file).toString());
         DurableFiles.createFolders(target.resolveSibling(".").normalize());
-        CacheFolder.delete(target);
+        FileTrees.deleteQuietly(target);
         DurableFiles.publishOver(file, target);
     }
 }

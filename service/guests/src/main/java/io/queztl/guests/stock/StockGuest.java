@@ -5,10 +5,12 @@ import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.FileIdentity;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.FolderWriter;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Reasons;
 import io.queztl.vmm.boot.BootException;
 import io.queztl.vmm.boot.BootLoader;
 import java.io.IOException;
@@ -94,7 +96,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         } catch (IOException | BootException e) {
             DebugLog.ended(StockGuest.class, "the unpacking of the kernel", e);
         } finally {
-            CacheFolder.delete(part);
+            FileTrees.deleteQuietly(part);
         }
         return this;
     }
@@ -173,7 +175,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
                             }
                             progress.accept(
                                     "cannot fetch a newer kernel (%s); using the cached one"
-                                            .formatted(CacheFolder.reason(e)));
+                                            .formatted(Reasons.of(e)));
                             return old;
                         }
                     });
@@ -240,7 +242,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
                                     Bundles.advice(cache.home(), Flavour.CLOUD.exported)),
                     e);
         } finally {
-            CacheFolder.delete(work);
+            FileTrees.deleteQuietly(work);
         }
     }
 
@@ -306,18 +308,18 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
             if (guest == null) {
                 throw new IOException("the files of the stock kernel are incomplete");
             }
-            CacheFolder.delete(folder.resolve(PROPERTIES));
-            CacheFolder.delete(folder.resolve(String.valueOf(guest.unpacked().getFileName())));
+            FileTrees.deleteQuietly(folder.resolve(PROPERTIES));
+            FileTrees.deleteQuietly(folder.resolve(String.valueOf(guest.unpacked().getFileName())));
             for (Path part : guest.parts()) {
                 if (!work.equals(part.getParent()) || !part.equals(part.normalize())) {
                     throw new IOException("the stock kernel names a file outside its folder");
                 }
-                CacheFolder.delete(folder.resolve(work.relativize(part)));
+                FileTrees.deleteQuietly(folder.resolve(work.relativize(part)));
                 DurableFiles.publish(part, folder.resolve(work.relativize(part)));
             }
             return true;
         } finally {
-            CacheFolder.delete(work);
+            FileTrees.deleteQuietly(work);
         }
     }
 
@@ -418,7 +420,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
                             progress)
                     .unpack();
         } finally {
-            CacheFolder.delete(work);
+            FileTrees.deleteQuietly(work);
         }
     }
 
@@ -471,7 +473,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         for (Path named : List.of(kernel, modules, busybox, licenses())) {
             DurableFiles.syncTree(named);
         }
-        CacheFolder.delete(kernel.resolveSibling(PROPERTIES));
+        FileTrees.deleteQuietly(kernel.resolveSibling(PROPERTIES));
         DurableFiles.publishOver(part, kernel.resolveSibling(PROPERTIES));
     }
 }

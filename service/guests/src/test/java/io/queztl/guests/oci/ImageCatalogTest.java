@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.ImageReference;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -56,7 +57,7 @@ class ImageCatalogTest {
     }
 
     private void assertSurviveTheCache(ImageReference... names) {
-        CacheFolder.delete(cache.resolve("images"));
+        FileTrees.deleteQuietly(cache.resolve("images"));
         assertThat(store().list()).hasSize(names.length);
         for (ImageReference name : names) {
             assertThat(store().stored(name).disk()).hasContent("disk".repeat(1024));
@@ -85,7 +86,7 @@ class ImageCatalogTest {
             assertThat(cache.resolve("images").toFile().list()).containsExactly("names");
             assertSurviveTheCache(MINE, OTHER);
         } finally {
-            CacheFolder.delete(cache);
+            FileTrees.deleteQuietly(cache);
         }
     }
 

@@ -2,7 +2,7 @@ package io.queztl.guests.oci;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.ImageOptions;
@@ -47,7 +47,7 @@ class RootDiskTest {
             RootDisk.share(folder.resolve("first"), second);
             disk.write(SECTOR, MemorySegment.ofArray(written));
         }
-        CacheFolder.delete(folder.resolve("first"));
+        FileTrees.deleteQuietly(folder.resolve("first"));
         Files.delete(image);
         byte[] read = new byte[2 * SECTOR];
         try (DiskImage disk = open(RootDisk.ofVm(image, ImageFormat.RAW, second))) {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.guests.debian.DebianImage;
 import io.queztl.guests.offline.Export;
@@ -148,10 +149,10 @@ class MirrorPackagesTest {
         assertThat(obtain().kernel()).hasContent("6.1.9-1");
         assertThat(progress).anyMatch(line -> line.contains("linux-image-6.1.9-1"));
 
-        CacheFolder.delete(cache().root());
+        FileTrees.deleteQuietly(cache().root());
         assertThat(obtain().kernel()).hasContent("6.12.3");
 
-        CacheFolder.delete(cache().root());
+        FileTrees.deleteQuietly(cache().root());
         addKernel(suite + "-security", "6.17.1-1");
         mirror.sign(suite + "-security", "rsa", "");
         trust("rsa.gpg", "%1$s-security %1$s".formatted(suite));
@@ -280,7 +281,8 @@ class MirrorPackagesTest {
         }
         mirror.sign(suite, "rsa", "");
         // As an earlier version has cached it.
-        CacheFolder.delete(obtain().kernel().resolveSibling("licenses-6.1.9-1+deb-cloud-amd64"));
+        FileTrees.deleteQuietly(
+                obtain().kernel().resolveSibling("licenses-6.1.9-1+deb-cloud-amd64"));
         Path export = folder.resolve("export");
         new Export(cache(), List.of(15), progress::add).write(export, Export.Part.USUAL);
         new Export(cache(), List.of(15), progress::add)

@@ -3,7 +3,7 @@ package io.queztl.node.appliance;
 import io.queztl.api.access.TokenInfo;
 import io.queztl.api.spec.UserText;
 import io.queztl.base.CommandException;
-import io.queztl.base.files.CacheFolder;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -49,9 +49,7 @@ public final class Seed {
         } catch (IOException e) {
             throw CommandException.usage(
                     "cannot read the seed %s: %s."
-                            .formatted(
-                                    file,
-                                    Files.exists(file) ? CacheFolder.reason(e) : "no such file"));
+                            .formatted(file, Files.exists(file) ? Reasons.of(e) : "no such file"));
         } catch (UserText.EncodingException e) {
             throw CommandException.usage("the seed %s is %s.".formatted(file, e.getMessage()));
         }

@@ -5,7 +5,7 @@ import io.queztl.api.control.ExecFrames;
 import io.queztl.api.control.VmStream;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
-import io.queztl.base.files.CacheFolder;
+import io.queztl.linux.Reasons;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
@@ -35,9 +35,7 @@ public record UpdateFile(Path path, String version) {
         } catch (IOException e) {
             throw CommandException.usage(
                     "cannot read the update %s: %s."
-                            .formatted(
-                                    path,
-                                    Files.exists(path) ? CacheFolder.reason(e) : "no such file"));
+                            .formatted(path, Files.exists(path) ? Reasons.of(e) : "no such file"));
         }
         throw CommandException.usage(
                 "%s is no update; give the file queztl.update that './dev appliance' builds."

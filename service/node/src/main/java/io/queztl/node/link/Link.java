@@ -1,7 +1,7 @@
 package io.queztl.node.link;
 
 import io.queztl.api.resource.NetworkInfo;
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.tls.Identity;
 import io.queztl.devices.net.NamedNetwork;
 import io.queztl.devices.net.Uplink;
@@ -112,7 +112,7 @@ final class Link implements AutoCloseable {
                     if (now == null) {
                         open.remove(key);
                         close(each);
-                        CacheFolder.delete(each.network.folder());
+                        FileTrees.deleteQuietly(each.network.folder());
                     } else if (each.ports != null && now.ports != null) {
                         each.ports.follow(now.ports);
                     }

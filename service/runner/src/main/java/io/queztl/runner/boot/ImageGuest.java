@@ -30,6 +30,7 @@ import io.queztl.images.disk.Images;
 import io.queztl.images.disk.RbdName;
 import io.queztl.images.ext4.Ext4Reader;
 import io.queztl.images.partition.DiskSlice;
+import io.queztl.linux.Reasons;
 import io.queztl.linux.Terminal;
 import io.queztl.runner.console.StdioMode;
 import io.queztl.vmm.config.AgentConfig;
@@ -224,7 +225,7 @@ public final class ImageGuest {
             } catch (IOException e) {
                 throw new CommandException(
                         ErrorCode.HOST_FAILURE,
-                        "cannot use the root disk: %s.".formatted(Images.reason(e)),
+                        "cannot use the root disk: %s.".formatted(Reasons.withFile(e)),
                         e);
             }
         }

@@ -1,6 +1,7 @@
 package io.queztl.runner.boot;
 
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.guests.oci.RootDisk;
 import io.queztl.images.disk.ImageFormat;
@@ -73,7 +74,7 @@ final class TempFiles implements AutoCloseable {
     public void close() {
         Path made = folder;
         if (made != null) {
-            CacheFolder.delete(made);
+            FileTrees.deleteQuietly(made);
             folder = null;
         }
     }

@@ -8,8 +8,8 @@ import io.queztl.base.json.RecordJson;
 import io.queztl.images.disk.CopyBeforeWrite;
 import io.queztl.images.disk.DiskUnits;
 import io.queztl.images.disk.FrozenImage;
-import io.queztl.images.disk.Images;
 import io.queztl.images.disk.MigratableImage;
+import io.queztl.linux.Reasons;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.store.checkpoint.UnitStream;
 import io.queztl.vmm.builder.MigrationAccess;
@@ -124,7 +124,7 @@ public final class CheckpointExport {
     }
 
     private static ControlException refusal(IOException e) {
-        return new ControlException(Images.reason(e) + ".", e);
+        return new ControlException(Reasons.withFile(e) + ".", e);
     }
 
     private void freeze(GuestFreeze guest, boolean paused, ControlConnection connection)

@@ -7,11 +7,11 @@ import io.queztl.api.spec.SharedRoot;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.devices.net.MacAddress;
 import io.queztl.devices.net.user.PortForward;
+import io.queztl.linux.Reasons;
 import io.queztl.runner.lease.LeaseWatch;
 import io.queztl.store.snapshot.CloneSpec;
 import io.queztl.store.vm.VmLock;
@@ -224,7 +224,7 @@ public final class DeviceControl {
                 lateWatch = LeaseWatch.startLate(home, lock.vm(), vm.machine(), log);
             } catch (IOException e) {
                 throw new ControlException(
-                        "cannot read the node's lease: %s.".formatted(CacheFolder.reason(e)), e);
+                        "cannot read the node's lease: %s.".formatted(Reasons.of(e)), e);
             }
         } else if (!on && lateWatch != null && lateWatch.cancel()) {
             lateWatch = null;

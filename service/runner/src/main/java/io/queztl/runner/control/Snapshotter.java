@@ -13,8 +13,8 @@ import io.queztl.base.QueztlVersion;
 import io.queztl.base.files.Home;
 import io.queztl.devices.virtio.net.VirtioNet;
 import io.queztl.guests.oci.ImageMetadata;
-import io.queztl.images.disk.Images;
 import io.queztl.images.disk.NoRoomException;
+import io.queztl.linux.Reasons;
 import io.queztl.store.snapshot.DiskChecksums;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.snapshot.SnapshotManifest;
@@ -240,7 +240,7 @@ public final class Snapshotter {
         if (full != null) {
             throw new ControlException(
                     full.isStalled()
-                            ? "cannot save VM '%s': %s.".formatted(vm, Images.reason(full))
+                            ? "cannot save VM '%s': %s.".formatted(vm, Reasons.withFile(full))
                             : "cannot save VM '%s' while it waits for disk space: %s; free some space, then run 'queztl resume %s'."
                                     .formatted(vm, full.getMessage(), vm));
         }

@@ -3,6 +3,7 @@ package io.queztl.runner.gpu;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.base.process.HelperJvm;
@@ -13,6 +14,7 @@ import io.queztl.gpu.clang.Toolchain;
 import io.queztl.gpu.opencl.Lenders;
 import io.queztl.gpu.opencl.OpenClService;
 import io.queztl.guests.stock.LlvmPackages;
+import io.queztl.linux.Reasons;
 import io.queztl.machine.compute.ComputeService;
 import io.queztl.vmm.config.GpuConfig;
 import java.io.IOException;
@@ -51,7 +53,7 @@ public final class GpuServices {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "cannot give the VM a GPU: %s.".formatted(CacheFolder.reason(e)),
+                    "cannot give the VM a GPU: %s.".formatted(Reasons.of(e)),
                     e);
         }
     }
@@ -64,7 +66,7 @@ public final class GpuServices {
         try {
             CompilerServer.serve(in, out, work, cache.folder("opencl"));
         } finally {
-            CacheFolder.delete(work);
+            FileTrees.deleteQuietly(work);
         }
     }
 

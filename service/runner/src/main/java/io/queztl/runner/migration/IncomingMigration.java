@@ -9,7 +9,7 @@ import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
-import io.queztl.base.process.Checkpoints;
+import io.queztl.base.process.Failpoints;
 import io.queztl.linux.DescriptorSocket;
 import io.queztl.machine.compute.ComputeService;
 import io.queztl.runner.agent.GuestAgent;
@@ -132,11 +132,11 @@ public final class IncomingMigration implements VmSource, AutoCloseable {
     public VmSpec accept() throws IOException, InterruptedException {
         MigrationOffer offer;
         try (listener) {
-            Checkpoints.reach(home, "target-listening");
+            Failpoints.reach(home, "target-listening");
             MigrationReceiver accepted =
                     new MigrationReceiver(await(MigrationSockets.Role.STREAM))
                             .extension(new RunReceiver())
-                            .onStep(step -> Checkpoints.reach(home, step.label()));
+                            .onStep(step -> Failpoints.reach(home, step.label()));
             receiver = accepted;
             if (!request.sameNode()) {
                 accepted.extension(new RunFiles.Receiver(lock.vm()));
@@ -224,7 +224,7 @@ public final class IncomingMigration implements VmSource, AutoCloseable {
      * Makes the VM that of this process and node. Slow, so it comes after the guest has resumed.
      */
     public void record() throws InterruptedException {
-        Checkpoints.reach(home, "target-running");
+        Failpoints.reach(home, "target-running");
         try {
             files.settle(request.migration());
             Files.deleteIfExists(files.targetLog());

@@ -11,10 +11,10 @@ import io.queztl.api.migration.MigrationStatus.Phase;
 import io.queztl.api.migration.RunnerDescription;
 import io.queztl.api.migration.SendRequest;
 import io.queztl.base.CommandException;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.json.JsonObject;
 import io.queztl.base.json.RecordJson;
+import io.queztl.linux.Reasons;
 import io.queztl.runner.anchor.AnchorProcess;
 import io.queztl.runner.checkpoint.CheckpointExport;
 import io.queztl.runner.control.ControlService;
@@ -296,7 +296,7 @@ public final class MigrationControl implements ControlServer.Handler {
         try {
             return vm.describe();
         } catch (IOException e) {
-            throw cannot("its files cannot be read: " + CacheFolder.reason(e));
+            throw cannot("its files cannot be read: " + Reasons.of(e));
         } catch (CommandException | VmException e) {
             throw new ControlException(e);
         }
@@ -321,7 +321,7 @@ public final class MigrationControl implements ControlServer.Handler {
             vm.lock().vm().requireHere();
             migration.start();
         } catch (IOException e) {
-            throw cannot("its folder cannot be written: " + CacheFolder.reason(e));
+            throw cannot("its folder cannot be written: " + Reasons.of(e));
         } catch (CommandException e) {
             throw new ControlException(e);
         }

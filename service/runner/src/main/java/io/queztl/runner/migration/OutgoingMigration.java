@@ -7,7 +7,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.RuntimeFolder;
-import io.queztl.base.process.Checkpoints;
+import io.queztl.base.process.Failpoints;
 import io.queztl.machine.compute.ComputeService;
 import io.queztl.runner.anchor.AnchorProcess;
 import io.queztl.runner.anchor.NetworkSender;
@@ -185,7 +185,7 @@ final class OutgoingMigration {
     }
 
     private MigrationStatus migrate() throws IOException, InterruptedException {
-        Checkpoints.reach(vm.home(), "source-connecting");
+        Failpoints.reach(vm.home(), "source-connecting");
         MigrationSender configured = connect();
         synchronized (this) {
             if (cancelled) {
@@ -343,7 +343,7 @@ final class OutgoingMigration {
         } else if (step == MigrationStep.SOURCE_POST_COPY) {
             update(status().in(Phase.POST_COPY, null));
         }
-        Checkpoints.reach(vm.home(), step.label());
+        Failpoints.reach(vm.home(), step.label());
     }
 
     /** A pause, a signal or input after the final state would be lost. */

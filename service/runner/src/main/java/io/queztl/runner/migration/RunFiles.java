@@ -1,9 +1,9 @@
 package io.queztl.runner.migration;
 
-import io.queztl.base.files.CacheFolder;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.HostFile;
 import io.queztl.linux.LinuxException;
+import io.queztl.linux.Reasons;
 import io.queztl.store.vm.LogMarks;
 import io.queztl.store.vm.MigrationFiles;
 import io.queztl.store.vm.OutputLog;
@@ -167,8 +167,7 @@ final class RunFiles {
                             path, StandardCharsets.UTF_8.decode(data).toString());
                 }
             } catch (IOException e) {
-                throw new IOException(
-                        "cannot write %s: %s".formatted(path, CacheFolder.reason(e)), e);
+                throw new IOException("cannot write %s: %s".formatted(path, Reasons.of(e)), e);
             }
         }
 

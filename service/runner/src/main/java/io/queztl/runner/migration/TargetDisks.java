@@ -2,12 +2,14 @@ package io.queztl.runner.migration;
 
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.guests.stock.CloudSeed;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.Images;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Reasons;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.migration.OfferedDisk;
 import java.io.IOException;
@@ -90,7 +92,7 @@ final class TargetDisks {
             DurableFiles.syncFolder(folder);
         } catch (IOException e) {
             throw new IOException(
-                    "cannot create the disk %s: %s".formatted(file, CacheFolder.reason(e)), e);
+                    "cannot create the disk %s: %s".formatted(file, Reasons.of(e)), e);
         }
     }
 
@@ -104,7 +106,7 @@ final class TargetDisks {
     /** Deletes the temporary files; the machine has opened them. */
     void deleteTemporary() {
         if (temporary != null) {
-            CacheFolder.delete(temporary);
+            FileTrees.deleteQuietly(temporary);
             temporary = null;
         }
     }
@@ -112,6 +114,6 @@ final class TargetDisks {
     /** Deletes all files, after a migration in which the guest has not run here. */
     void deleteAll() {
         deleteTemporary();
-        created.forEach(CacheFolder::delete);
+        created.forEach(FileTrees::deleteQuietly);
     }
 }

@@ -2,11 +2,12 @@ package io.queztl.runner.pool;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.ShutdownHook;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.oci.RootDisk;
+import io.queztl.linux.Reasons;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
 import io.queztl.store.vm.VmStore;
@@ -59,14 +60,13 @@ final class StandbyDisk implements AutoCloseable {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "cannot store the disk of VM '%s': %s."
-                            .formatted(other.title(), CacheFolder.reason(e)),
+                    "cannot store the disk of VM '%s': %s.".formatted(other.title(), Reasons.of(e)),
                     e);
         }
     }
 
     private void delete() {
-        CacheFolder.delete(vm.folder());
+        FileTrees.deleteQuietly(vm.folder());
     }
 
     @Override

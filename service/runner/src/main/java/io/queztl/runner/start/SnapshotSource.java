@@ -4,9 +4,9 @@ import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.guests.oci.RootDisk;
+import io.queztl.linux.Reasons;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.snapshot.SnapshotStore;
@@ -85,7 +85,7 @@ public final class SnapshotSource implements VmSource {
             throw new CommandException(
                     ErrorCode.BAD_IMAGE,
                     "cannot start VM '%s' from the files in %s: %s."
-                            .formatted(vm.title(), vm.folder(), CacheFolder.reason(e)),
+                            .formatted(vm.title(), vm.folder(), Reasons.of(e)),
                     e);
         }
     }

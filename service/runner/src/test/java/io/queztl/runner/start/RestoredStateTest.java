@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageOptions;
@@ -69,7 +69,7 @@ class RestoredStateTest {
 
     @Test
     void deletedSnapshot_isStillResumed() throws IOException {
-        CacheFolder.delete(snapshot);
+        FileTrees.deleteQuietly(snapshot);
         state.trim();
 
         assertThat(state.willResume()).isTrue();

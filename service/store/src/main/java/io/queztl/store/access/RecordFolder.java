@@ -5,13 +5,13 @@ import io.queztl.api.rpc.RpcJson;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.FormatVersion;
 import io.queztl.base.json.JsonObject;
 import io.queztl.base.json.RecordJson;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -83,8 +83,7 @@ public final class RecordFolder<T extends Record> {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "cannot read %s: %s; repair or delete it."
-                            .formatted(file, CacheFolder.reason(e)),
+                    "cannot read %s: %s; repair or delete it.".formatted(file, Reasons.of(e)),
                     e);
         }
     }

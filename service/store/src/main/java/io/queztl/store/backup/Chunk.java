@@ -1,8 +1,8 @@
 package io.queztl.store.backup;
 
+import io.queztl.linux.Sha256;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import java.util.regex.Pattern;
 
@@ -43,13 +43,9 @@ public record Chunk(int number, String pack, int offset, int length, String hash
     }
 
     static String hash(byte[] data, int length) {
-        try {
-            MessageDigest digest = MessageDigest.getInstance("SHA-256");
-            digest.update(data, 0, length);
-            return HEX.formatHex(digest.digest(), 0, HASH_BYTES);
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("every JDK has SHA-256", e);
-        }
+        MessageDigest digest = Sha256.create();
+        digest.update(data, 0, length);
+        return HEX.formatHex(digest.digest(), 0, HASH_BYTES);
     }
 
     Chunk at(int other) {

@@ -1,8 +1,8 @@
 package io.queztl.store.backup;
 
 import io.queztl.base.DebugLog;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.linux.DurableFiles;
 import java.io.IOException;
@@ -95,7 +95,7 @@ final class FolderStorage implements Storage {
     @Override
     public void close() {
         if (work != null) {
-            CacheFolder.delete(work);
+            FileTrees.deleteQuietly(work);
         }
     }
 }

@@ -5,7 +5,7 @@ import io.queztl.api.backup.Retention;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -102,7 +102,7 @@ public final class Pruner {
             } catch (IOException e) {
                 warnings.accept(
                         "no space is freed while backup '%s' cannot be read: %s"
-                                .formatted(name, CacheFolder.reason(e)));
+                                .formatted(name, Reasons.of(e)));
                 return;
             }
         }

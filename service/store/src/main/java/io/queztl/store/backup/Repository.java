@@ -4,8 +4,8 @@ import io.queztl.api.backup.BackupInfo;
 import io.queztl.api.backup.BackupPlace;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
+import io.queztl.linux.Reasons;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
@@ -161,7 +161,7 @@ public final class Repository implements Closeable {
             return manifest.info(name, null);
         } catch (IOException e) {
             pulse.beat(); // a cancellation is no damage
-            String reason = CacheFolder.reason(e);
+            String reason = Reasons.of(e);
             return manifest == null
                     ? new BackupInfo(name, null, null, null, null, 0, 0, reason)
                     : manifest.info(name, reason);

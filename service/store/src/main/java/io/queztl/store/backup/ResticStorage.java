@@ -3,6 +3,7 @@ package io.queztl.store.backup;
 import io.queztl.api.backup.BackupPlace;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.base.json.Json;
@@ -163,6 +164,6 @@ final class ResticStorage implements Storage {
 
     @Override
     public void close() {
-        CacheFolder.delete(work);
+        FileTrees.deleteQuietly(work);
     }
 }

@@ -3,7 +3,7 @@ package io.queztl.store.backup;
 import io.queztl.api.backup.BackupSchedule;
 import io.queztl.api.backup.ScheduleInfo;
 import io.queztl.base.CommandException;
-import io.queztl.base.files.CacheFolder;
+import io.queztl.linux.Reasons;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmFile;
 import io.queztl.store.vm.VmStore;
@@ -68,7 +68,7 @@ public record StoredSchedule(
                                 null,
                                 null,
                                 "cannot read %s: %s; set the schedule again."
-                                        .formatted(FILE, CacheFolder.reason(e))));
+                                        .formatted(FILE, Reasons.of(e))));
             }
         }
         return all;

@@ -1,6 +1,6 @@
 package io.queztl.store.checkpoint;
 
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.images.disk.DiskUnits;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.HostFile;
@@ -42,7 +42,7 @@ final class FolderStorage implements CopyStorage {
         }
         try (DirectoryStream<Path> left =
                 Files.newDirectoryStream(folder, DurableFiles.PART + "*")) {
-            left.forEach(CacheFolder::delete);
+            left.forEach(FileTrees::deleteQuietly);
         }
         try {
             units = HostFile.open(file.toString(), false);

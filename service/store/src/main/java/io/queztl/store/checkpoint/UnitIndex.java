@@ -1,9 +1,8 @@
 package io.queztl.store.checkpoint;
 
 import io.queztl.images.disk.DiskUnits;
+import io.queztl.linux.Sha256;
 import java.nio.ByteBuffer;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.stream.IntStream;
@@ -38,11 +37,7 @@ final class UnitIndex {
     }
 
     static byte[] hash(byte[] data) {
-        try {
-            return Arrays.copyOf(MessageDigest.getInstance("SHA-256").digest(data), HASH_BYTES);
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("every JDK has SHA-256", e);
-        }
+        return Arrays.copyOf(Sha256.of(data), HASH_BYTES);
     }
 
     private static int position(int unit) {

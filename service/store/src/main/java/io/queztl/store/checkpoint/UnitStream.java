@@ -3,7 +3,7 @@ package io.queztl.store.checkpoint;
 import io.queztl.api.control.ControlConnection;
 import io.queztl.api.control.ExecFrames;
 import io.queztl.images.disk.DiskUnits;
-import io.queztl.images.disk.Images;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -82,7 +82,7 @@ public final class UnitStream {
         try {
             data = disk.read(unit, buffer);
         } catch (IOException e) {
-            byte[] reason = Images.reason(e).getBytes(StandardCharsets.UTF_8);
+            byte[] reason = Reasons.withFile(e).getBytes(StandardCharsets.UTF_8);
             ExecFrames.send(connection, ExecFrames.FAILURE, ByteBuffer.wrap(reason));
             return;
         }

@@ -5,8 +5,8 @@ import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.resource.NetworkRequest;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.devices.net.Cidr;
 import io.queztl.devices.net.Ipv6Subnet;
@@ -16,6 +16,7 @@ import io.queztl.devices.net.RollCall;
 import io.queztl.devices.net.Subnet;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.PrivateFolder;
+import io.queztl.linux.Reasons;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.VmFile;
 import java.io.IOException;
@@ -163,7 +164,7 @@ public final class NetworkStore {
             } catch (NoSuchFileException e) {
                 // Deleted meanwhile.
             } catch (IOException e) {
-                all.put(name, name + SUFFIX + " cannot be read: " + CacheFolder.reason(e));
+                all.put(name, name + SUFFIX + " cannot be read: " + Reasons.of(e));
             }
         }
         return all;
@@ -178,7 +179,7 @@ public final class NetworkStore {
                             if (!damaged().containsKey(name)) {
                                 return false;
                             }
-                            CacheFolder.delete(file(name));
+                            FileTrees.deleteQuietly(file(name));
                             DurableFiles.syncFolder(root);
                             return Files.notExists(file(name));
                         });
@@ -226,7 +227,7 @@ public final class NetworkStore {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
                     "network '%s' is damaged: %s cannot be read: %s; delete it with 'queztl network rm %s'."
-                            .formatted(name, file(name), CacheFolder.reason(e), name),
+                            .formatted(name, file(name), Reasons.of(e), name),
                     e);
         }
     }
@@ -297,7 +298,7 @@ public final class NetworkStore {
         locked(
                 "cannot delete network '%s'".formatted(network.name()),
                 () -> DurableFiles.delete(file(network.name())));
-        CacheFolder.delete(NetworkFolders.of(home).folder(network));
+        FileTrees.deleteQuietly(NetworkFolders.of(home).folder(network));
     }
 
     /**

@@ -7,11 +7,12 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.linux.PrivateFolder;
+import io.queztl.linux.Reasons;
 import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -100,7 +101,7 @@ public final class Pool {
         return new CommandException(
                 ErrorCode.HOST_FAILURE,
                 "cannot use the pools in %s: %s; set XDG_RUNTIME_DIR to another folder."
-                        .formatted(path, CacheFolder.reason(e)),
+                        .formatted(path, Reasons.of(e)),
                 e);
     }
 
@@ -319,7 +320,7 @@ public final class Pool {
             for (Path process : processes()) {
                 process(process).ifPresent(ProcessHandle::destroy);
             }
-            CacheFolder.delete(folder);
+            FileTrees.deleteQuietly(folder);
             return folder;
         });
     }

@@ -4,6 +4,7 @@ import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
@@ -78,7 +79,7 @@ public final class DiskChecksums {
                 }
             }
         } catch (IOException e) {
-            faults.add("a disk cannot be read: " + Images.reason(e));
+            faults.add("a disk cannot be read: " + Reasons.withFile(e));
         }
         return faults;
     }

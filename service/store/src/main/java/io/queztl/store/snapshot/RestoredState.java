@@ -6,7 +6,7 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.images.disk.ImageFormat;
@@ -15,6 +15,7 @@ import io.queztl.linux.DurableFiles;
 import io.queztl.linux.HostFile;
 import io.queztl.linux.LinuxException;
 import io.queztl.linux.Names;
+import io.queztl.linux.Reasons;
 import io.queztl.linux.SparseCopy;
 import io.queztl.store.vm.VmFile;
 import io.queztl.vmm.config.DeviceConfig;
@@ -173,7 +174,7 @@ public final class RestoredState {
 
         @Override
         public void close() {
-            CacheFolder.delete(work);
+            FileTrees.deleteQuietly(work);
         }
     }
 
@@ -210,7 +211,7 @@ public final class RestoredState {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
                     "snapshot '%s' cannot be restored: %s."
-                            .formatted(snapshot.getFileName(), Images.reason(e)),
+                            .formatted(snapshot.getFileName(), Reasons.withFile(e)),
                     e);
         }
         VmFile.write(target.resolve(RESUME), resume);
@@ -329,7 +330,7 @@ public final class RestoredState {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
                     "cannot read %s: %s; restore the file, or roll the VM back."
-                            .formatted(folder.resolve(OVERLAYS), CacheFolder.reason(e)),
+                            .formatted(folder.resolve(OVERLAYS), Reasons.of(e)),
                     e);
         }
     }

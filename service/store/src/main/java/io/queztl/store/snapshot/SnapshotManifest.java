@@ -7,10 +7,10 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Reasons;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.snapshot.SavedMachine;
@@ -156,7 +156,7 @@ public record SnapshotManifest(
                 }
             }
         } catch (IOException e) {
-            throw unusable(folder, CacheFolder.reason(e));
+            throw unusable(folder, Reasons.of(e));
         }
         return manifest;
     }

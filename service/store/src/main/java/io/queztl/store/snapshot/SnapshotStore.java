@@ -2,8 +2,8 @@ package io.queztl.store.snapshot;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.linux.AccessRules;
@@ -117,7 +117,7 @@ public final class SnapshotStore {
             // Fails if another process was faster: a rename never replaces a non-empty folder.
             DurableFiles.move(part, target);
         } finally {
-            CacheFolder.delete(folder);
+            FileTrees.deleteQuietly(folder);
         }
     }
 
@@ -140,7 +140,7 @@ public final class SnapshotStore {
         } catch (LinuxException e) {
             throw new IOException(e.getMessage(), e);
         } finally {
-            CacheFolder.delete(folder);
+            FileTrees.deleteQuietly(folder);
         }
     }
 
@@ -155,7 +155,7 @@ public final class SnapshotStore {
         try {
             work.fill(folder.resolve(name));
         } finally {
-            CacheFolder.delete(folder);
+            FileTrees.deleteQuietly(folder);
         }
     }
 

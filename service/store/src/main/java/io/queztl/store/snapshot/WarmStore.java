@@ -1,6 +1,7 @@
 package io.queztl.store.snapshot;
 
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.base.process.Privileges;
 import io.queztl.linux.AccessRules;
@@ -119,12 +120,12 @@ public final class WarmStore {
             Files.writeString(part.resolve(TEXT), text);
             Path target = root.resolve(name(text));
             if (find(text) == null) {
-                CacheFolder.delete(target);
+                FileTrees.deleteQuietly(target);
                 DurableFiles.publish(part, target);
             }
         } finally {
 
-            CacheFolder.delete(folder);
+            FileTrees.deleteQuietly(folder);
         }
         shrink(MOST_BYTES);
     }
@@ -138,7 +139,7 @@ public final class WarmStore {
 
     /** Deletes a machine, if it is there. */
     public void discard(String text) {
-        CacheFolder.delete(root().resolve(name(text)));
+        FileTrees.deleteQuietly(root().resolve(name(text)));
     }
 
     /** Returns the first line of a key whose entry is deleted once a file is gone. */
@@ -210,7 +211,7 @@ public final class WarmStore {
         for (Entry entry : all) {
             left -= Math.max(0, entry.bytes);
             if (left < 0 || entry.bytes < 0) {
-                CacheFolder.delete(entry.folder);
+                FileTrees.deleteQuietly(entry.folder);
             }
         }
     }

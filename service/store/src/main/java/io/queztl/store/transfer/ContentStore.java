@@ -1,7 +1,7 @@
 package io.queztl.store.transfer;
 
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.linux.DurableFiles;
@@ -9,6 +9,7 @@ import io.queztl.linux.FileStatus;
 import io.queztl.linux.HostFile;
 import io.queztl.linux.HostFolder;
 import io.queztl.linux.LinuxException;
+import io.queztl.linux.Sha256;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.FileAlreadyExistsException;
@@ -102,7 +103,7 @@ public final class ContentStore {
     }
 
     private static String hash(Path path, long size) throws IOException {
-        MessageDigest digest = FileBlocks.sha256();
+        MessageDigest digest = Sha256.create();
         ByteBuffer number = ByteBuffer.allocate(Long.BYTES);
         digest.update(number.putLong(0, size).array());
         try (HostFile file = HostFile.open(path.toString(), true)) {
@@ -166,7 +167,10 @@ public final class ContentStore {
         }
     }
 
-    /** Creates a folder for {@link #add}; the caller deletes it with {@link CacheFolder#delete}. */
+    /**
+     * Creates a folder for {@link #add}; the caller deletes it with {@link
+     * FileTrees#deleteQuietly}.
+     */
     public Path workFolder() throws IOException {
         return WorkFolder.make(DataFolder.createPrivate(root), NEW);
     }

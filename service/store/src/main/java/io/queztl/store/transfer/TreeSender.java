@@ -7,6 +7,7 @@ import io.queztl.linux.FileStatus;
 import io.queztl.linux.HostFile;
 import io.queztl.linux.HostFolder;
 import io.queztl.linux.LinuxException;
+import io.queztl.linux.Sha256;
 import io.queztl.store.transfer.TreeMessage.Kind;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -42,7 +43,7 @@ public final class TreeSender implements AutoCloseable {
 
     private final Path path;
     private final HostFolder root;
-    private final MessageDigest digest = FileBlocks.sha256();
+    private final MessageDigest digest = Sha256.create();
 
     /** The first file of this round for each device and inode that has several names. */
     private final Map<List<Long>, Sent> linked = new HashMap<>();

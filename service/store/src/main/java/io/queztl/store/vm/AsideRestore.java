@@ -8,14 +8,11 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Sha256;
 import io.queztl.store.volume.VolumeStore;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
-import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -39,18 +36,7 @@ public final class AsideRestore {
         this.home = home;
         this.copy = copy;
         String seed = copy.id() + " " + copy.origin();
-        try {
-            byte[] id =
-                    MessageDigest.getInstance("SHA-256")
-                            .digest(seed.getBytes(StandardCharsets.UTF_8));
-            vm =
-                    new StoredVm(
-                            HexFormat.of().formatHex(id),
-                            null,
-                            copy.folder().resolve(AsideStore.VM));
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException(e);
-        }
+        vm = new StoredVm(Sha256.hex(seed), null, copy.folder().resolve(AsideStore.VM));
     }
 
     /** Returns the names that the copy's volumes had. */

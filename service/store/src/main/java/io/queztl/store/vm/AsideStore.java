@@ -7,8 +7,8 @@ import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.linux.DurableFiles;
@@ -154,7 +154,7 @@ public final class AsideStore {
                 }
             }
         } finally {
-            CacheFolder.delete(work);
+            FileTrees.deleteQuietly(work);
         }
     }
 

@@ -4,6 +4,7 @@ import io.queztl.api.migration.MigrationIds;
 import io.queztl.api.migration.MigrationStatus;
 import io.queztl.base.DebugLog;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Sha256;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
@@ -11,7 +12,6 @@ import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.util.HexFormat;
 import java.util.List;
@@ -68,17 +68,13 @@ public final class MigrationFiles {
 
     /** Returns a hash of the VM's name and of the files that users change. */
     public String revision() throws IOException {
-        try {
-            MessageDigest hash = MessageDigest.getInstance("SHA-256");
-            hash.update(vm.title().getBytes(StandardCharsets.UTF_8));
-            for (String name : List.of(StoredVm.METADATA, StoredVm.DESCRIPTION, "container.json")) {
-                Path file = vm.folder().resolve(name);
-                hash.update(Files.exists(file) ? Files.readAllBytes(file) : new byte[0]);
-            }
-            return HexFormat.of().formatHex(hash.digest());
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException(e);
+        MessageDigest hash = Sha256.create();
+        hash.update(vm.title().getBytes(StandardCharsets.UTF_8));
+        for (String name : List.of(StoredVm.METADATA, StoredVm.DESCRIPTION, "container.json")) {
+            Path file = vm.folder().resolve(name);
+            hash.update(Files.exists(file) ? Files.readAllBytes(file) : new byte[0]);
         }
+        return HexFormat.of().formatHex(hash.digest());
     }
 
     // ---- source

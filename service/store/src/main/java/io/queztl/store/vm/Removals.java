@@ -1,6 +1,6 @@
 package io.queztl.store.vm;
 
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.linux.DurableFiles;
 import java.io.File;
 import java.io.IOException;
@@ -39,7 +39,7 @@ public final class Removals {
         DurableFiles.move(vm.folder(), mark(vm.id()));
         File[] files = mark(vm.id()).toFile().listFiles();
         for (File file : Objects.requireNonNullElse(files, new File[0])) {
-            CacheFolder.delete(file.toPath());
+            FileTrees.deleteQuietly(file.toPath());
         }
     }
 
@@ -59,7 +59,7 @@ public final class Removals {
     /** Deletes a VM's mark, if it has one. */
     public void forget(String id) {
         if (contains(id)) {
-            CacheFolder.delete(mark(id));
+            FileTrees.deleteQuietly(mark(id));
         }
     }
 }

@@ -6,9 +6,9 @@ import io.queztl.api.spec.PlacementSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -92,7 +92,7 @@ public final class StoredDefinition {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
                     "cannot read %s: %s; restore the file, or remove the VM."
-                            .formatted(file, CacheFolder.reason(e)),
+                            .formatted(file, Reasons.of(e)),
                     e);
         }
     }

@@ -4,6 +4,7 @@ import io.queztl.api.spec.Restart;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
@@ -100,7 +101,7 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
         } catch (NoSuchFileException e) {
             return file + " is missing";
         } catch (IOException e) {
-            return file + " cannot be read: " + reason(e);
+            return file + " cannot be read: " + Reasons.of(e);
         }
     }
 
@@ -273,13 +274,5 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
 
     void health(Health health) throws IOException {
         VmFile.writeUnsynced(folder.resolve(HEALTH), health);
-    }
-
-    static String reason(IOException e) {
-        return e instanceof FileSystemException known && known.getReason() != null
-                ? known.getReason()
-                : e.getClass() == IOException.class
-                        ? String.valueOf(e.getMessage())
-                        : e.getClass().getSimpleName();
     }
 }

@@ -4,8 +4,9 @@ import io.queztl.api.spec.HealthCheck;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
@@ -154,15 +155,14 @@ public final class VmLock implements AutoCloseable {
     private static CommandException cannotLock(StoredVm vm, IOException e) {
         return new CommandException(
                 ErrorCode.HOST_FAILURE,
-                "cannot lock VM '%s' in %s: %s."
-                        .formatted(vm.title(), vm.folder(), StoredVm.reason(e)),
+                "cannot lock VM '%s' in %s: %s.".formatted(vm.title(), vm.folder(), Reasons.of(e)),
                 e);
     }
 
     /** Deletes a folder that is in the place of the lock file: no process can have locked that. */
     private static void repair(Path folder) {
         if (Files.isDirectory(folder.resolve(LOCK))) {
-            CacheFolder.delete(folder.resolve(LOCK));
+            FileTrees.deleteQuietly(folder.resolve(LOCK));
         }
     }
 
@@ -467,11 +467,6 @@ public final class VmLock implements AutoCloseable {
         synchronized (HELD) {
             return incoming != null;
         }
-    }
-
-    /** Returns whether the guest has started. */
-    public boolean isStarted() {
-        return started;
     }
 
     /** Releases the lock. */

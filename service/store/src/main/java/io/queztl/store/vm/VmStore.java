@@ -2,12 +2,13 @@ package io.queztl.store.vm;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;
@@ -95,7 +96,7 @@ public final class VmStore {
         return new CommandException(
                 ErrorCode.HOST_FAILURE,
                 "%s: %s (%s); set XDG_DATA_HOME to a writable folder with free space."
-                        .formatted(what, root, CacheFolder.reason(e)),
+                        .formatted(what, root, Reasons.of(e)),
                 e);
     }
 
@@ -146,7 +147,7 @@ public final class VmStore {
                 removals().forget(id);
                 DurableFiles.publish(part, target);
             } finally {
-                CacheFolder.delete(folder);
+                FileTrees.deleteQuietly(folder);
             }
             return new StoredVm(id, null, target);
         } catch (IOException e) {
@@ -170,7 +171,7 @@ public final class VmStore {
                                 && Instant.ofEpochMilli(folder.toFile().lastModified())
                                         .isBefore(Instant.now().minus(OLD_DRAFT));
                 if (old && !VmLock.exists(folder)) {
-                    CacheFolder.delete(folder);
+                    FileTrees.deleteQuietly(folder);
                 }
             }
             String id = newId();
@@ -220,7 +221,7 @@ public final class VmStore {
         try {
             Path link = link(name);
             if (Files.exists(link, LinkOption.NOFOLLOW_LINKS) && named(name) == null) {
-                CacheFolder.delete(link); // left by a crash, or not a link at all
+                FileTrees.deleteQuietly(link); // left by a crash, or not a link at all
             }
             Files.createSymbolicLink(link, Path.of("..", id));
             DurableFiles.syncFolder(root.resolve(NAMES));

@@ -4,8 +4,8 @@ import io.queztl.api.resource.VolumeInfo;
 import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
 import io.queztl.base.files.WorkFolder;
@@ -15,6 +15,7 @@ import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Reasons;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -279,7 +280,7 @@ public final class VolumeStore {
 
         @Override
         public void close() {
-            CacheFolder.delete(work);
+            FileTrees.deleteQuietly(work);
         }
     }
 
@@ -352,7 +353,7 @@ public final class VolumeStore {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "cannot resize volume '%s': %s.".formatted(name, Images.reason(e)),
+                    "cannot resize volume '%s': %s.".formatted(name, Reasons.withFile(e)),
                     e);
         }
         return get(name);
@@ -393,7 +394,7 @@ public final class VolumeStore {
                             : METADATA
                                     + " cannot be read: "
                                     + (e instanceof IOException io
-                                            ? CacheFolder.reason(io)
+                                            ? Reasons.of(io)
                                             : e.getMessage());
             return Files.exists(folder, LinkOption.NOFOLLOW_LINKS)
                     ? new VolumeInfo(name, folder(name), Instant.EPOCH, Map.of(), damage)

@@ -3,7 +3,7 @@ package io.queztl.store.snapshot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.linux.HostFile;
 import io.queztl.testkit.random.Seeds;
 import java.io.ByteArrayInputStream;
@@ -74,7 +74,7 @@ class SnapshotArchiveTest {
                         .as(name)
                         .isEqualTo(-1);
             }
-            CacheFolder.delete(back);
+            FileTrees.deleteQuietly(back);
         }
     }
 
@@ -118,7 +118,7 @@ class SnapshotArchiveTest {
             } catch (IOException e) {
                 assertThat(e).as("replay with -Dqueztl.seed=%d", seed + i).hasMessageMatching(".+");
             }
-            CacheFolder.delete(to);
+            FileTrees.deleteQuietly(to);
             try (var left = Files.list(inner)) {
                 assertThat(left).isEmpty();
             }

@@ -3,7 +3,7 @@ package io.queztl.store.transfer;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -74,7 +74,7 @@ final class ContentStoreTest {
         Path received = Files.writeString(work.resolve("file"), "two");
         assertThatThrownBy(() -> store.add(received, content)).hasMessageContaining("SHA-256");
         assertThat(store.has(content)).isFalse();
-        CacheFolder.delete(work);
+        FileTrees.deleteQuietly(work);
     }
 
     @Test

@@ -3,7 +3,7 @@ package io.queztl.e2e.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.e2e.support.Namespace;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
@@ -91,7 +91,7 @@ class ClusterBridgeTest {
             } finally {
                 for (OwnFolders each : List.of(one, two)) {
                     OwnFolders.endProcesses(each.folder());
-                    CacheFolder.delete(each.folder());
+                    FileTrees.deleteQuietly(each.folder());
                 }
             }
         }

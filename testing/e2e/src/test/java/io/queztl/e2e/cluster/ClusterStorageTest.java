@@ -10,7 +10,7 @@ import io.queztl.api.VmUpdate;
 import io.queztl.api.backup.BackupInfo;
 import io.queztl.api.backup.BackupPlace;
 import io.queztl.api.backup.BackupService;
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.guests.oci.RootDisk;
 import io.queztl.images.disk.Ceph;
@@ -140,7 +140,7 @@ class ClusterStorageTest {
         assertThat(RootDisk.hasDisk(folder)).isFalse();
         assertThat(new LocalNode(cluster.home(2)).images().list())
                 .noneMatch(each -> each.toString().contains(image));
-        CacheFolder.delete(folder.resolve("image"));
+        FileTrees.deleteQuietly(folder.resolve("image"));
         second.done("start", "db");
 
         List<String> lines =

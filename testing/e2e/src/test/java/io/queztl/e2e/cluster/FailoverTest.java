@@ -3,8 +3,8 @@ package io.queztl.e2e.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.e2e.daemon.Api;
 import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.OwnFolders;
@@ -174,7 +174,7 @@ class FailoverTest {
         cluster.shell(3, "safe", "echo kept >/mark; busybox sync");
         cluster.on(3).done("stop", "--force", "safe");
         cluster.awaitCheckpoint(3, "safe");
-        CacheFolder.delete(Objects.requireNonNull(cluster.stored(3, "safe")).folder());
+        FileTrees.deleteQuietly(Objects.requireNonNull(cluster.stored(3, "safe")).folder());
         awaitScheduling("safe", "failed over from node3");
         cluster.on(1).done("start", "safe");
         int node = cluster.awaitRunning("safe", 1, 2);
@@ -222,7 +222,7 @@ class FailoverTest {
         cluster.on(3).done("migrate", "once", "node1");
 
         cluster.kill(3);
-        List.of("vms", "cluster").forEach(name -> CacheFolder.delete(data.resolve(name)));
+        List.of("vms", "cluster").forEach(name -> FileTrees.deleteQuietly(data.resolve(name)));
         Tool.run("cp", "-a", backup + "/vms", backup + "/cluster", data.toString());
         cluster.heal();
 

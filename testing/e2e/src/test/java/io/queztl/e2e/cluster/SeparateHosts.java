@@ -3,6 +3,7 @@ package io.queztl.e2e.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.Namespace;
@@ -283,7 +284,7 @@ final class SeparateHosts implements AutoCloseable {
             left.forEach(ProcessHandle::destroyForcibly);
             Thread.sleep(100);
         }
-        CacheFolder.delete(runtimeFolder(host).resolve("queztl"));
+        FileTrees.deleteQuietly(runtimeFolder(host).resolve("queztl"));
     }
 
     /** Runs commands on a host. */
@@ -351,7 +352,7 @@ final class SeparateHosts implements AutoCloseable {
             for (Namespace namespace : namespaces) {
                 namespace.close();
             }
-            CacheFolder.delete(folder);
+            FileTrees.deleteQuietly(folder);
         }
     }
 }

@@ -2,7 +2,7 @@ package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.e2e.support.Tool;
 import io.queztl.images.disk.Images;
 import io.queztl.testkit.LongTest;
@@ -65,7 +65,7 @@ class SharedDiskFailoverTest {
             Path vm = Objects.requireNonNull(cluster.stored(3, "db")).folder();
 
             cluster.kill(3);
-            CacheFolder.delete(vm);
+            FileTrees.deleteQuietly(vm);
             cluster.heal();
 
             cluster.nodes.await(

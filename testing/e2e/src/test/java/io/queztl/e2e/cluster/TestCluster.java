@@ -2,10 +2,9 @@ package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DemoNode;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
-import io.queztl.base.process.Checkpoints;
 import io.queztl.base.process.ProcessText;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
@@ -56,7 +55,7 @@ public final class TestCluster implements AutoCloseable {
                 "QUEZTL_CLUSTER_TIME_SCALE",
                 System.getenv().getOrDefault("QUEZTL_CLUSTER_TIME_SCALE", "5"));
         variables.put(
-                "QUEZTL_CHECKPOINTS",
+                "QUEZTL_FAILPOINTS",
                 Files.createDirectory(folder.resolve("checkpoints")).toString());
         variables.putAll(more);
         TestCluster cluster = new TestCluster(folder, size, variables);
@@ -69,7 +68,7 @@ public final class TestCluster implements AutoCloseable {
         } finally {
             if (!started) {
                 OwnFolders.endProcesses(folder);
-                CacheFolder.delete(folder);
+                FileTrees.deleteQuietly(folder);
             }
         }
     }
@@ -104,7 +103,7 @@ public final class TestCluster implements AutoCloseable {
         return Objects.requireNonNull(MemberFile.read(home(number))).address().host();
     }
 
-    /** Returns the folder of {@link Checkpoints}, which all nodes share. */
+    /** Returns the folder of {@code Failpoints}, which all nodes share. */
     public Path checkpoints() {
         return folder.resolve("checkpoints");
     }
@@ -180,7 +179,7 @@ public final class TestCluster implements AutoCloseable {
             throw new IllegalStateException(e);
         } finally {
             OwnFolders.endProcesses(folder);
-            CacheFolder.delete(folder);
+            FileTrees.deleteQuietly(folder);
         }
     }
 }

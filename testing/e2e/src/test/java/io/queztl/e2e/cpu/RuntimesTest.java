@@ -3,6 +3,7 @@ package io.queztl.e2e.cpu;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.SuiteGuest;
@@ -88,7 +89,7 @@ class RuntimesTest {
             }
             Files.move(unpacked, tree);
         } finally {
-            CacheFolder.delete(work);
+            FileTrees.deleteQuietly(work);
         }
     }
 

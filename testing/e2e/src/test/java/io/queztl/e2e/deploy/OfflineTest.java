@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.Vm;
 import io.queztl.api.spec.Digest;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.cli.Main;
 import io.queztl.e2e.support.ExampleImages;
@@ -72,7 +73,7 @@ class OfflineTest {
     void cleanUp() {
         OwnFolders.endProcesses(folder);
         // JUnit would warn about each link.
-        CacheFolder.delete(folder.resolve("bin"));
+        FileTrees.deleteQuietly(folder.resolve("bin"));
     }
 
     private Queztl.Result run(List<String> command) throws Exception {

@@ -2,7 +2,7 @@ package io.queztl.e2e.deploy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
@@ -163,6 +163,6 @@ final class TestKubernetes implements AutoCloseable {
     @Override
     public void close() {
         servers.values().forEach(server -> server.destroyForcibly().onExit().join());
-        CacheFolder.delete(folder);
+        FileTrees.deleteQuietly(folder);
     }
 }

@@ -2,7 +2,7 @@ package io.queztl.e2e.deploy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.Namespace;
 import io.queztl.e2e.support.Queztl;
@@ -158,7 +158,7 @@ final class TestPodman implements AutoCloseable {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } finally {
-            CacheFolder.delete(folder);
+            FileTrees.deleteQuietly(folder);
         }
     }
 }

@@ -38,10 +38,10 @@ public final class MigrationHost {
     MigrationHost(Path folder) throws IOException {
         checkpoints = Files.createDirectories(folder.resolve("checkpoints"));
         List<String> launcher = Queztl.command();
-        launcher.add(1, "QUEZTL_CHECKPOINTS=" + checkpoints);
+        launcher.add(1, "QUEZTL_FAILPOINTS=" + checkpoints);
         cli = new OwnFolders(folder, launcher);
         Map<String, String> environment = new HashMap<>(cli.builder().environment());
-        environment.put("QUEZTL_CHECKPOINTS", checkpoints.toString());
+        environment.put("QUEZTL_FAILPOINTS", checkpoints.toString());
         Home home = new Home(environment);
         node = new LocalNode(home, new Launcher(home), StartQueue.unlimited(), Supervision.NONE);
         endpoint = new MigrationEndpoint(home);

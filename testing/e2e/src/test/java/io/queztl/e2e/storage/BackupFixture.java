@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.api.control.Operation;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.e2e.cluster.CountingVm;
 import io.queztl.e2e.support.Launcher;
@@ -57,7 +58,7 @@ abstract class BackupFixture {
                         own.toString(),
                         "XDG_RUNTIME_DIR",
                         own.toString(),
-                        "QUEZTL_CHECKPOINTS",
+                        "QUEZTL_FAILPOINTS",
                         folder.resolve("steps").toString(),
                         "RESTIC_CACHE_DIR",
                         own.resolve("restic").toString(),
@@ -90,7 +91,7 @@ abstract class BackupFixture {
 
     private void loseHost() {
         OwnFolders.endProcesses(host.folder());
-        CacheFolder.delete(host.folder());
+        FileTrees.deleteQuietly(host.folder());
     }
 
     @AfterEach

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.cluster.NodeInfo;
-import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.linux.DurableFiles;
 import io.queztl.node.LocalNode;
@@ -100,7 +100,7 @@ public final class ServedNodes implements AutoCloseable {
     /** Kills all processes of a node, and deletes its files. */
     public void destroy(String node) {
         OwnFolders.endProcesses(folder.resolve(node));
-        CacheFolder.delete(folder.resolve(node));
+        FileTrees.deleteQuietly(folder.resolve(node));
     }
 
     public Process process(String node) {
@@ -183,6 +183,6 @@ public final class ServedNodes implements AutoCloseable {
     public void close() {
         processes.values().forEach(process -> process.destroyForcibly().onExit().join());
         processes.keySet().forEach(this::destroy);
-        CacheFolder.delete(folder);
+        FileTrees.deleteQuietly(folder);
     }
 }

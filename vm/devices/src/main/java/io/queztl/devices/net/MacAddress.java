@@ -1,9 +1,8 @@
 package io.queztl.devices.net;
 
+import io.queztl.linux.Sha256;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.security.SecureRandom;
 import java.util.HexFormat;
 import java.util.Locale;
@@ -57,14 +56,8 @@ public record MacAddress(long value) {
 
     /** The one that belongs to a text, as unlikely as a random one to be another's. */
     public static MacAddress of(String text) {
-        try {
-            byte[] sum =
-                    MessageDigest.getInstance("SHA-256")
-                            .digest(text.getBytes(StandardCharsets.UTF_8));
-            return new MacAddress(FIRST_OCTET << 40 | ByteBuffer.wrap(sum).getLong() >>> 24);
-        } catch (NoSuchAlgorithmException e) {
-            throw new AssertionError("every Java has SHA-256", e);
-        }
+        byte[] sum = Sha256.of(text.getBytes(StandardCharsets.UTF_8));
+        return new MacAddress(FIRST_OCTET << 40 | ByteBuffer.wrap(sum).getLong() >>> 24);
     }
 
     /** True for an address of several stations, the broadcast address included. */

@@ -1,5 +1,6 @@
 package io.queztl.gpu.clang;
 
+import io.queztl.linux.Sha256;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
@@ -12,7 +13,6 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileTime;
 import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -44,16 +44,12 @@ final class BuildCache {
 
     /** Returns the name for these inputs. */
     static String key(List<byte[]> inputs) {
-        try {
-            MessageDigest digest = MessageDigest.getInstance("SHA-256");
-            for (byte[] input : inputs) {
-                digest.update(ByteBuffer.allocate(4).putInt(input.length).array());
-                digest.update(input);
-            }
-            return HexFormat.of().formatHex(digest.digest());
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException(e);
+        MessageDigest digest = Sha256.create();
+        for (byte[] input : inputs) {
+            digest.update(ByteBuffer.allocate(4).putInt(input.length).array());
+            digest.update(input);
         }
+        return HexFormat.of().formatHex(digest.digest());
     }
 
     @Nullable Build find(String key) {

@@ -1,5 +1,6 @@
 package io.queztl.images.disk;
 
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
@@ -59,7 +60,7 @@ public final class CopyBeforeWrite extends ForwardingImage {
             try {
                 return new MomentCopy(this, files, new OldContent(remote, remote.allocatedUnits()));
             } catch (IOException e) {
-                throw new ImageException(Images.reason(e));
+                throw new ImageException(Reasons.withFile(e));
             }
         }
         OldContent.Below below = files.based() ? OldContent.Below.LOWEST : OldContent.Below.NOTHING;

@@ -1,5 +1,6 @@
 package io.queztl.images.disk;
 
+import io.queztl.linux.Reasons;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -179,7 +180,7 @@ public final class FrozenImage implements DiskUnits {
         } catch (IOException | RuntimeException e) {
             end(
                     "cannot keep the old content of a disk in %s: %s"
-                            .formatted(folder, OldContent.reason(e)));
+                            .formatted(folder, Reasons.withFile(e)));
         }
     }
 

@@ -239,13 +239,6 @@ public final class Images {
         }
     }
 
-    /** What went wrong and, if there is no room, what to do, as the end of an error message. */
-    public static String reason(IOException e) {
-        return e instanceof NoRoomException full
-                ? full.getMessage() + "; " + full.remedy()
-                : String.valueOf(e.getMessage());
-    }
-
     /**
      * Durably gives a complete image its final name. A file that has taken that name in the
      * meantime is not replaced.

@@ -1,5 +1,6 @@
 package io.queztl.images.disk;
 
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
@@ -69,8 +70,8 @@ public final class MomentCopy implements AutoCloseable {
             }
             files.complete();
         } catch (IOException | RuntimeException | OutOfMemoryError e) {
-            failure = OldContent.reason(e);
-            content.stop(OldContent.reason(e));
+            failure = Reasons.withFile(e);
+            content.stop(Reasons.withFile(e));
             // At once: it may have taken the room that the image itself now waits for.
             files.delete();
         }
@@ -89,7 +90,7 @@ public final class MomentCopy implements AutoCloseable {
             }
         } catch (IOException | RuntimeException e) {
             // Before the copy is closed, which may take long.
-            old.stop(OldContent.reason(e));
+            old.stop(Reasons.withFile(e));
             throw e;
         }
     }

@@ -1,12 +1,13 @@
 package io.queztl.images.disk;
 
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 
 /**
  * A write that the host has no room for: it has changed nothing that matters, and may succeed when
  * it is tried again. The message is one sentence for the user.
  */
-public final class NoRoomException extends IOException {
+public final class NoRoomException extends IOException implements Reasons.WithRemedy {
     private static final long serialVersionUID = 1L;
 
     private final String remedy;
@@ -36,7 +37,7 @@ public final class NoRoomException extends IOException {
         return stalled;
     }
 
-    /** What to do about it, such as "make room in /data". */
+    @Override
     public String remedy() {
         return remedy;
     }

@@ -1,5 +1,6 @@
 package io.queztl.images.disk;
 
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
@@ -190,11 +191,6 @@ final class OldContent {
         }
     }
 
-    /** What went wrong, as the end of an error message. */
-    static String reason(Throwable e) {
-        return e instanceof IOException io ? Images.reason(io) : e.toString();
-    }
-
     /** Waits while too much is buffered; false if buffering has stopped. */
     private synchronized boolean awaitRoom() {
         while (held && stopped == null) {
@@ -269,7 +265,7 @@ final class OldContent {
             }
         } catch (IOException | RuntimeException | OutOfMemoryError e) {
             // The caller is about to write to a disk; fail the copy, not that write.
-            stop(reason(e));
+            stop(Reasons.withFile(e));
         } finally {
             giveBack(start + done, start + count);
             took(start, start + done, piece);

@@ -4,7 +4,7 @@ import io.queztl.devices.legacy.OutputBuffer;
 import io.queztl.devices.virtio.console.ConsolePort;
 import io.queztl.devices.virtio.console.PortSocket;
 import io.queztl.devices.virtio.console.VirtioConsole;
-import io.queztl.vmm.config.FileFailure;
+import io.queztl.linux.Reasons;
 import io.queztl.vmm.config.PortConfig;
 import io.queztl.vmm.config.VmException;
 import java.io.IOException;
@@ -90,7 +90,7 @@ final class ConsoleDevices {
                 throw new VmException(
                         VmException.Code.HOST,
                         "port %s cannot listen on the socket %s: %s."
-                                .formatted(port.name(), path, FileFailure.reason(e)),
+                                .formatted(port.name(), path, Reasons.of(e)),
                         e);
             }
         }

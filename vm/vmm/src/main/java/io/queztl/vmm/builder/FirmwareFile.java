@@ -1,6 +1,6 @@
 package io.queztl.vmm.builder;
 
-import io.queztl.vmm.config.FileFailure;
+import io.queztl.linux.Reasons;
 import io.queztl.vmm.config.VmException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -24,7 +24,7 @@ final class FirmwareFile {
         } catch (IOException e) {
             throw new VmException(
                     VmException.Code.HOST,
-                    "cannot read firmware %s: %s.".formatted(file, FileFailure.reason(e)),
+                    "cannot read firmware %s: %s.".formatted(file, Reasons.of(e)),
                     e);
         }
         if (bytes.length > limit) {

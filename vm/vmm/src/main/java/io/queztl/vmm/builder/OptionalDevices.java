@@ -4,13 +4,13 @@ import io.queztl.devices.legacy.PvPanic;
 import io.queztl.devices.legacy.Watchdog;
 import io.queztl.devices.virtio.balloon.VirtioBalloon;
 import io.queztl.devices.virtio.vsock.VirtioVsock;
+import io.queztl.linux.Reasons;
 import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.BalloonConfig;
 import io.queztl.vmm.config.ConsoleConfig;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.DisplayConfig;
-import io.queztl.vmm.config.FileFailure;
 import io.queztl.vmm.config.GpuConfig;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.PanicConfig;
@@ -120,8 +120,7 @@ final class OptionalDevices {
         } catch (IOException e) {
             throw new VmException(
                     VmException.Code.HOST,
-                    "--vsock cannot listen on the socket %s: %s."
-                            .formatted(socket, FileFailure.reason(e)),
+                    "--vsock cannot listen on the socket %s: %s.".formatted(socket, Reasons.of(e)),
                     e);
         }
     }

@@ -2,7 +2,7 @@ package io.queztl.vmm.builder;
 
 import io.queztl.devices.firmware.Pflash;
 import io.queztl.linux.DurableFiles;
-import io.queztl.vmm.config.FileFailure;
+import io.queztl.linux.Reasons;
 import io.queztl.vmm.config.FirmwareConfig;
 import io.queztl.vmm.config.VmException;
 import java.io.IOException;
@@ -86,7 +86,7 @@ final class VariableStore implements Pflash.Store, AutoCloseable {
         } catch (IOException e) {
             throw new VmException(
                     VmException.Code.HOST,
-                    "cannot open the variables file %s: %s.".formatted(file, FileFailure.reason(e)),
+                    "cannot open the variables file %s: %s.".formatted(file, Reasons.of(e)),
                     e);
         }
     }
@@ -174,7 +174,7 @@ final class VariableStore implements Pflash.Store, AutoCloseable {
                 told.failed(
                         new IOException(
                                 "cannot write the variables file %s: %s"
-                                        .formatted(file, FileFailure.reason(e)),
+                                        .formatted(file, Reasons.of(e)),
                                 e));
             }
             return false;

@@ -1,6 +1,6 @@
 package io.queztl.vmm.migration;
 
-import io.queztl.images.disk.Images;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import org.jspecify.annotations.Nullable;
@@ -51,16 +51,12 @@ public final class MigrationException extends IOException {
     }
 
     static String describe(Throwable e) {
-        String text =
-                switch (e) {
-                    case BufferUnderflowException _ ->
-                            malformed("a frame is too short").getMessage();
-                    case InterruptedException _ -> "the migration was interrupted";
-                    case OutOfMemoryError _ -> "there is not enough memory for the migration";
-                    case IOException io when io.getMessage() != null -> Images.reason(io);
-                    default -> e.getMessage();
-                };
-        return text == null ? e.toString() : text.replaceFirst("\\.$", "");
+        return switch (e) {
+            case BufferUnderflowException _ -> malformed("a frame is too short").getMessage();
+            case InterruptedException _ -> "the migration was interrupted";
+            case OutOfMemoryError _ -> "there is not enough memory for the migration";
+            default -> Reasons.withFile(e);
+        };
     }
 
     /** What has become of the VM. */

@@ -9,19 +9,19 @@ import java.nio.file.Path;
 
 /**
  * Lets a test hold a process at a named step, in order to kill a party or cancel exactly there.
- * Without the variable {@code QUEZTL_CHECKPOINTS}, which names a folder, it does nothing.
+ * Without the variable {@code QUEZTL_FAILPOINTS}, which names a folder, it does nothing.
  */
-public final class Checkpoints {
+public final class Failpoints {
     private static final int POLL_MILLIS = 20;
 
-    private Checkpoints() {}
+    private Failpoints() {}
 
     /**
      * Waits while the folder has a file with the step's name, and meanwhile shows this process's id
      * in the file {@code STEP.reached}. An interrupt ends the wait and remains pending.
      */
     public static void reach(Home home, String step) {
-        String folder = home.environment().get("QUEZTL_CHECKPOINTS");
+        String folder = home.environment().get("QUEZTL_FAILPOINTS");
         if (folder == null || !Files.exists(Path.of(folder, step))) {
             return;
         }
