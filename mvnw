@@ -8,4 +8,5 @@ here=$(cd "$(dirname "$0")" && pwd)
 . "$here/scripts/maven.sh"
 find_jdk || exit 125
 find_maven || exit 125
-exec "$QUEZTL_MVN" "$@"
+version=$("$here/scripts/version.sh")
+exec "$QUEZTL_MVN" "-Dqueztl.version=$version" "$@"

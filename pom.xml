@@ -1,11 +1,20 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<project xmlns="http://maven.apache.org/POM/4.0.0">
+<project xmlns="http://maven.apache.org/POM/4.0.0" child.project.url.inherit.append.path="false">
   <modelVersion>4.0.0</modelVersion>
   <groupId>io.queztl</groupId>
   <artifactId>queztl-parent</artifactId>
-  <version>0.1.0-SNAPSHOT</version>
+  <version>${revision}</version>
   <packaging>pom</packaging>
   <name>Queztl parent</name>
+  <description>Queztl, a hypervisor that runs Linux VMs and containers without root, KVM or Docker.</description>
+  <!-- './dev release' takes the addresses from its settings. -->
+  <url>${queztl.url}</url>
+  <scm child.scm.url.inherit.append.path="false" child.scm.connection.inherit.append.path="false">
+    <url>${queztl.url}</url><connection>${queztl.scm}</connection><tag>v${revision}</tag>
+  </scm>
+  <developers>
+    <developer><name>${queztl.maintainer}</name><email>${queztl.maintainer.email}</email></developer>
+  </developers>
   <licenses>
     <license><name>Apache-2.0</name><url>https://www.apache.org/licenses/LICENSE-2.0</url></license>
   </licenses>
@@ -45,6 +54,16 @@
   </modules>
 
   <properties>
+    <!-- Queztl's version. Nothing else states it. -->
+    <revision>0.5.0</revision>
+    <!-- What the product reports. mvnw sets it by scripts/version.sh, which knows the commit. -->
+    <queztl.version>${revision}+unknown</queztl.version>
+    <!-- The time of all files in the jars, which makes these reproducible. -->
+    <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
+    <queztl.url></queztl.url>
+    <queztl.scm></queztl.scm>
+    <queztl.maintainer></queztl.maintainer>
+    <queztl.maintainer.email></queztl.maintainer.email>
     <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <errorprone.version>2.52.0</errorprone.version>
@@ -53,10 +72,6 @@
     <jetty.version>12.1.10</jetty.version>
     <queztl.strict>false</queztl.strict>
     <lint.more></lint.more>
-    <!-- ./dev sets queztl.built once the launcher's modules are built. Maven would compile them again for the tests,
-         because it then resolves their dependencies to folders and not to jars. -->
-    <queztl.built>false</queztl.built>
-    <maven.main.skip>${queztl.built}</maven.main.skip>
     <!-- Most test JVMs end before the optimizing compiler pays off; it adds a third to their CPU time. -->
     <test.jit>-XX:TieredStopAtLevel=1</test.jit>
     <!-- Maven tests a module only after those below it, so the slow ones set 2 to keep both cores busy. -->
@@ -119,7 +134,7 @@
         <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-clean-plugin</artifactId><version>3.5.0</version></plugin>
         <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-resources-plugin</artifactId><version>3.3.1</version></plugin>
         <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-install-plugin</artifactId><version>3.1.4</version></plugin>
-        <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-failsafe-plugin</artifactId><version>3.6.1</version></plugin>
+        <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-deploy-plugin</artifactId><version>3.1.4</version></plugin>
         <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-dependency-plugin</artifactId><version>3.9.0</version></plugin>
       </plugins>
     </pluginManagement>
@@ -140,6 +155,12 @@
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-jar-plugin</artifactId><version>3.5.1</version>
+      </plugin>
+      <plugin>
+        <!-- Installed POMs state their version, and need no parent. A build for the launcher ends before this phase. -->
+        <groupId>org.codehaus.mojo</groupId><artifactId>flatten-maven-plugin</artifactId><version>1.8.0</version>
+        <configuration><flattenMode>ossrh</flattenMode><outputDirectory>${project.build.directory}</outputDirectory></configuration>
+        <executions><execution><phase>post-integration-test</phase><goals><goal>flatten</goal></goals></execution></executions>
       </plugin>
       <plugin>
         <groupId>com.diffplug.spotless</groupId><artifactId>spotless-maven-plugin</artifactId><version>3.11.0</version>
@@ -164,6 +185,14 @@
   </build>
 
   <profiles>
+    <profile>
+      <!-- For the scripts, which first delete outdated classes (scripts/StaleClasses.java): compile only what is missing. -->
+      <id>stale</id>
+      <activation><property><name>queztl.stale</name></property></activation>
+      <properties>
+        <maven.compiler.useIncrementalCompilation>false</maven.compiler.useIncrementalCompilation>
+      </properties>
+    </profile>
     <profile>
       <!-- './dev test NAME' marks the modules that have such a test. Those below them compile no tests. -->
       <id>unselected</id>
@@ -210,6 +239,54 @@
                 <configuration><rules><dependencyConvergence/><banDuplicatePomDependencyVersions/></rules></configuration>
               </execution>
             </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
+      <!-- What './dev release' adds for a Maven repository. -->
+      <id>release</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId><artifactId>maven-source-plugin</artifactId><version>3.4.0</version>
+            <configuration><forceCreation>true</forceCreation></configuration>
+            <executions><execution><goals><goal>jar-no-fork</goal></goals></execution></executions>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId><artifactId>maven-javadoc-plugin</artifactId><version>3.12.0</version>
+            <configuration>
+              <doclint>none</doclint>
+              <quiet>true</quiet>
+              <notimestamp>true</notimestamp>
+              <locale>en</locale>
+              <use>false</use>
+              <detectOfflineLinks>false</detectOfflineLinks>
+              <bottom>Apache License 2.0</bottom>
+              <additionalOptions>--no-fonts</additionalOptions>
+              <additionalJOptions><option>-J-XX:+UseSerialGC</option><option>-J-XX:TieredStopAtLevel=1</option></additionalJOptions>
+            </configuration>
+            <executions><execution><goals><goal>jar</goal></goals></execution></executions>
+          </plugin>
+          <plugin>
+            <groupId>org.cyclonedx</groupId><artifactId>cyclonedx-maven-plugin</artifactId><version>2.9.3</version>
+            <configuration>
+              <projectType>application</projectType>
+              <outputFormat>json</outputFormat>
+              <includeProvidedScope>false</includeProvidedScope>
+              <excludeArtifactId>queztl-testkit,queztl-test-limits</excludeArtifactId>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
+      <id>signed</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId><artifactId>maven-gpg-plugin</artifactId><version>3.2.8</version>
+            <executions><execution><goals><goal>sign</goal></goals></execution></executions>
           </plugin>
         </plugins>
       </build>

@@ -17,6 +17,7 @@ if command -v flock >/dev/null 2>&1; then flock 9; fi
 
 modules='--projects frontends/daemon,vm/hotspot --also-make'
 tests=-Dmaven.test.skip=true
+stale=
 case ${1:-} in
     --if-needed)
         shift
@@ -32,7 +33,7 @@ case ${1:-} in
         modules=
         tests='-DskipTests -Dqueztl.strict=true'
         # Maven does not compile a source again when only the compiler's options change.
-        rm -rf ./*/*/target/classes
+        stale=--all
         ;;
 esac
 
@@ -51,12 +52,12 @@ compile() {
     # shellcheck disable=SC2086
     {
         MAVEN_OPTS="${MAVEN_OPTS:--XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xms512m}" \
-            ./mvnw -B -ntp -Dstyle.color=never --threads 1C package $modules $tests "$@" 2>&1 9>&- ||
+            ./mvnw -B -ntp -Dstyle.color=never --threads 1C -Dqueztl.stale package $modules $tests "$@" 2>&1 9>&- ||
             touch target/build.failed
     } | progress
     [ ! -e target/build.failed ] &&
         "$JAVA_HOME/bin/java" -XX:+UseSerialGC -XX:TieredStopAtLevel=1 scripts/ModernClasses.java \
-            target/dist/*.jar >>target/build.log 2>&1
+            target/dist/picocli-*.jar >>target/build.log 2>&1
 }
 
 . scripts/maven.sh
@@ -65,13 +66,15 @@ start=$(date +%s)
 printf 'Building Queztl with %s ' "$JAVA_HOME" >&2
 touch target/build.started
 sources=$(scripts/is-built.sh --sources)
-# Maven would not notice that the tests were compiled against older classes.
-rm -rf target/dist ./*/*/target/test-classes
+version=$(scripts/version.sh)
+scripts/stale.sh $stale
+rm -rf target/dist
 if compile "$@"; then
     cp vm/hotspot/src/main/directives/regions.json frontends/cli/src/main/client/client target/dist/boot/
     # Sources changed while Maven ran must count as newer than the build.
     cat target/dist/*.jar target/dist/boot/* | cksum >target/dist/.checksum
     echo "$sources" >target/dist/.sources
+    echo "$version" >target/dist/.version
     mv target/build.started target/dist/.built
     echo " done in $(($(date +%s) - start)) s." >&2
 else

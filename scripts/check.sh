@@ -1,6 +1,6 @@
 #!/bin/bash
-# The checks of './dev check' that follow its build: shellcheck, the library's API, and the checked-in
-# binaries.
+# The checks of './dev check' that follow its build: shellcheck, actionlint, the library's API, and the
+# checked-in binaries.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export LC_ALL=C
@@ -13,6 +13,15 @@ mapfile -t scripts < <(
 )
 shellcheck "${scripts[@]}"
 echo "dev: shellcheck passes ${#scripts[@]} scripts."
+
+PATH=$PATH:$PWD/target/actionlint/bin
+if command -v actionlint >/dev/null; then
+    actionlint .github/workflows/*.yml
+    echo "dev: actionlint passes the workflows."
+else
+    echo "dev: the workflows are NOT checked: install actionlint, or micromamba, which './dev check' installs it with." >&2
+    [ "${CI:-}" != true ]
+fi
 
 rm -rf frontends/library/api/target
 MAVEN_OPTS="${MAVEN_OPTS:--XX:+UseSerialGC -XX:TieredStopAtLevel=1}" \

@@ -206,6 +206,9 @@ install_from_apt() {
     fi
 }
 
+if [[ $groups == *' check '* ]] && ! has actionlint; then
+    install_from_conda actionlint actionlint actionlint
+fi
 if [[ $groups == *' rest '* ]]; then
     # Debian 12 has no Kubernetes servers, no buildx, no current Compose, and no rclone that serves S3.
     {

@@ -142,7 +142,7 @@ write_archive() {
     mkdir -p "$layout/blobs/sha256"
     system=$(pack -C "$root" --exclude="./$installed" . | blob)
     own=$(pack -C "$root" "./$installed" | blob)
-    version=$(sed -n 's/^  <version>\(.*\)<\/version>.*/\1/p' pom.xml)
+    version=$(cat target/dist/.version)
     config=$(
         blob <<JSON
 {"created":"$(date -u -d "@$time" +%FT%TZ)","os":"linux","architecture":"amd64",
@@ -165,7 +165,7 @@ JSON
  "annotations":{"io.containerd.image.name":"$name:latest","org.opencontainers.image.ref.name":"$name:latest"}}]}
 JSON
     cat >"$layout/manifest.json" <<JSON
-[{"Config":"blobs/sha256/$config","RepoTags":["$name:latest"],"Layers":[$(list '"blobs/sha256/%s"' "$system" "$own")]}]
+[{"Config":"blobs/sha256/$config","RepoTags":["$name:latest","$name:${version//+/_}"],"Layers":[$(list '"blobs/sha256/%s"' "$system" "$own")]}]
 JSON
     echo '{"imageLayoutVersion":"1.0.0"}' >"$layout/oci-layout"
     pack -C "$layout" -f "$work/queztl.tar" blobs index.json manifest.json oci-layout

@@ -13,7 +13,7 @@ scripts/is-built.sh || scripts/build.sh
 modules=java.base,java.desktop,java.logging,java.management,java.naming,java.net.http,java.security.sasl
 modules=$modules,java.rmi,java.security.jgss,jdk.crypto.ec,jdk.jfr,jdk.management,jdk.unsupported,jdk.zipfs
 
-version=$(sed -n 's/^  <version>\(.*\)<\/version>.*/\1/p' pom.xml)
+version=$(cat target/dist/.version)
 machine=$(uname -m)
 package=$PWD/target/package
 name=queztl-$version-linux-$machine
@@ -27,9 +27,10 @@ echo "queztl: building the bundled Java runtime ..." >&2
     exit 125
 }
 cp -R target/dist "$home/dist"
-rm -f "$home"/dist/.built "$home"/dist/.sources
-manual='README.md ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md deploy docs licenses'
+rm -f "$home"/dist/.built "$home"/dist/.sources "$home"/dist/.version
+manual='README.md ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md SECURITY.md deploy docs licenses'
 cp -R queztl LICENSE $manual "$home/"
+scripts/chart.sh "$home/deploy/helm" "$version"
 cp scripts/jdk.sh scripts/environment.sh "$home/scripts/"
 "$home/runtime/bin/java" -XX:+UseSerialGC --module-path "$home/dist" \
     -m io.queztl.cli/io.queztl.cli.ManualPages "$home/share"
@@ -69,11 +70,12 @@ rm -rf "$root/usr/lib/queztl/share"
 find "$root/usr/share/man" -type f -exec gzip -9n {} +
 ln -s ../lib/queztl/queztl "$root/usr/bin/queztl"
 cp deploy/systemd/*.service "$root/usr/lib/systemd/user/"
-cat >"$root/DEBIAN/control" <<CONTROL
+grep . >"$root/DEBIAN/control" <<CONTROL
 Package: queztl
 Version: $(echo "$version" | tr - '~')
 Architecture: $(dpkg --print-architecture)
-Maintainer: Queztl <queztl@localhost>
+Maintainer: ${QUEZTL_MAINTAINER:-the Queztl authors}
+${QUEZTL_PROJECT_URL:+Homepage: $QUEZTL_PROJECT_URL}
 Installed-Size: $(du -sk "$root/usr" | cut -f 1)
 Depends: libc6, zlib1g
 Recommends: uidmap, gpgv

@@ -8,7 +8,7 @@ cd "$(dirname "$0")/.."
 
 maven() {
     MAVEN_OPTS="${MAVEN_OPTS:--XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xms512m}" \
-        ./mvnw -B -ntp -Dstyle.color=never --threads 2 -Dqueztl.built=true "$@"
+        ./mvnw -B -ntp -Dstyle.color=never --threads 2 -Dqueztl.stale "$@"
 }
 
 refuse() {
@@ -110,8 +110,6 @@ done
 packages=--$set
 modules=()
 [ "$set" != all ] || arguments+=(-Dqueztl.test.all=true -Dqueztl.debian13.groups= -Dtest.jit=)
-# CI edits no source, so what './dev check' has compiled is current.
-[ "${CI:-}" != true ] || arguments+=(-Dmaven.compiler.useIncrementalCompilation=false)
 if [ -n "$names" ]; then
     arguments+=("-Dtest=$names" -Dsurefire.failIfNoSpecifiedTests=false -Dqueztl.debian13.skip=true)
     mapfile -t modules < <(modules_of "$names")
@@ -131,7 +129,10 @@ $own_modules || [ ${#modules[@]} -eq 0 ] || select_modules "${modules[@]}"
 # End-to-end tests start target/dist through the launcher. It is built while the packages install.
 # If they cannot be installed, the tests that need them are skipped, or fail with CI=true.
 find_jdk
-scripts/build.sh --if-needed </dev/null &
+{
+    [[ ${#modules[@]} -gt 0 && ${modules[*]} != *testing/e2e* ]] || scripts/build.sh --if-needed
+    scripts/stale.sh
+} </dev/null &
 installed=true
 scripts/deps.sh "$packages" || installed=false
 wait $!

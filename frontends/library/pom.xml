@@ -1,11 +1,10 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <parent><groupId>io.queztl</groupId><artifactId>queztl-parent</artifactId><version>0.1.0-SNAPSHOT</version><relativePath>../../pom.xml</relativePath></parent>
+  <parent><groupId>io.queztl</groupId><artifactId>queztl-parent</artifactId><version>${revision}</version><relativePath>../../pom.xml</relativePath></parent>
   <artifactId>queztl</artifactId>
   <name>Queztl</name>
   <description>Virtual machines for Java programs and their tests, without KVM and without root.</description>
-  <properties><maven.main.skip>false</maven.main.skip></properties>
   <dependencies>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-node</artifactId></dependency>
     <!-- The VMs' processes run it. -->

@@ -1,7 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <parent><groupId>io.queztl</groupId><artifactId>queztl-parent</artifactId><version>0.1.0-SNAPSHOT</version><relativePath>../../pom.xml</relativePath></parent>
+  <parent><groupId>io.queztl</groupId><artifactId>queztl-parent</artifactId><version>${revision}</version><relativePath>../../pom.xml</relativePath></parent>
   <artifactId>queztl-stock</artifactId>
   <name>Queztl stock kernel</name>
   <description>Debian's kernel and BusyBox, so that Queztl's library and Testcontainers engine need neither apt nor a network.</description>
@@ -11,7 +11,6 @@
     <license><name>Apache-2.0</name><comments>The class StockFiles.</comments></license>
   </licenses>
   <properties>
-    <maven.main.skip>false</maven.main.skip>
     <!-- Tests with Testcontainers may run on older JVMs than the engine. -->
     <maven.compiler.release>17</maven.compiler.release>
   </properties>

@@ -1,12 +1,11 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <parent><groupId>io.queztl</groupId><artifactId>queztl-parent</artifactId><version>0.1.0-SNAPSHOT</version><relativePath>../../pom.xml</relativePath></parent>
+  <parent><groupId>io.queztl</groupId><artifactId>queztl-parent</artifactId><version>${revision}</version><relativePath>../../pom.xml</relativePath></parent>
   <artifactId>queztl-testcontainers</artifactId>
   <name>Queztl for Testcontainers</name>
   <description>Has Testcontainers find an engine that comes with the tests: no Docker, no root, no KVM.</description>
   <properties>
-    <maven.main.skip>false</maven.main.skip>
     <!-- Tests may run on older JVMs than the engine. -->
     <maven.compiler.release>17</maven.compiler.release>
   </properties>

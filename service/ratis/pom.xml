@@ -1,7 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <parent><groupId>io.queztl</groupId><artifactId>queztl-parent</artifactId><version>0.1.0-SNAPSHOT</version><relativePath>../../pom.xml</relativePath></parent>
+  <parent><groupId>io.queztl</groupId><artifactId>queztl-parent</artifactId><version>${revision}</version><relativePath>../../pom.xml</relativePath></parent>
   <artifactId>queztl-ratis</artifactId>
   <name>Queztl ratis</name>
   <description>
@@ -9,6 +9,8 @@
   </description>
   <properties>
     <ratis.version>3.3.0</ratis.version>
+    <ratis.merge>process-test-sources</ratis.merge>
+    <ratis.fresh>true</ratis.fresh>
   </properties>
   <dependencies>
     <!-- Optional, so that other modules see only the merged jar. -->
@@ -18,11 +20,12 @@
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId></dependency>
   </dependencies>
   <build>
+    <finalName>ratis</finalName>
     <plugins>
       <plugin>
         <!-- The merge starts from an empty jar, not from the result of the last build. -->
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-jar-plugin</artifactId>
-        <configuration><forceCreation>true</forceCreation><outputDirectory>${project.build.directory}</outputDirectory></configuration>
+        <configuration><forceCreation>${ratis.fresh}</forceCreation><archive><addMavenDescriptor>false</addMavenDescriptor></archive></configuration>
         <!-- Early, because "mvn test" needs the merged jar too. -->
         <executions><execution><id>default-jar</id><phase>process-classes</phase></execution></executions>
       </plugin>
@@ -30,7 +33,7 @@
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-shade-plugin</artifactId><version>3.6.2</version>
         <executions>
           <execution>
-            <phase>process-test-sources</phase>
+            <phase>${ratis.merge}</phase>
             <goals><goal>shade</goal></goals>
             <configuration>
               <createDependencyReducedPom>false</createDependencyReducedPom>
@@ -68,4 +71,24 @@
       </plugin>
     </plugins>
   </build>
+  <profiles>
+    <profile>
+      <!-- The scripts keep the merged jar until a POM changes. The merge leaves this file when it has finished. -->
+      <id>merged</id>
+      <activation><property><name>queztl.stale</name></property><file><exists>${basedir}/target/original-ratis.jar</exists></file></activation>
+      <properties><ratis.merge>none</ratis.merge><ratis.fresh>false</ratis.fresh></properties>
+    </profile>
+    <profile>
+      <!-- A Maven repository requires a Javadoc jar, which is empty: this module has no code of its own. -->
+      <id>release</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId><artifactId>maven-jar-plugin</artifactId>
+            <executions><execution><id>javadoc</id><goals><goal>jar</goal></goals><configuration><classifier>javadoc</classifier></configuration></execution></executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

@@ -10,9 +10,13 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <testcontainers.version>2.0.5</testcontainers.version>
   </properties>
+  <repositories>
+    <!-- The test sets this to the folder of './dev release', and queztl.release to its version. -->
+    <repository><id>queztl</id><url>${queztl.repository}</url></repository>
+  </repositories>
   <dependencies>
     <dependency>
-      <groupId>io.queztl</groupId><artifactId>queztl-testcontainers</artifactId><version>0.1.0-SNAPSHOT</version>
+      <groupId>io.queztl</groupId><artifactId>queztl-testcontainers</artifactId><version>${queztl.release}</version>
       <scope>test</scope>
     </dependency>
     <dependency>

@@ -9,9 +9,13 @@
     <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>
+  <repositories>
+    <!-- The test sets this to the folder of './dev release', and queztl.release to its version. -->
+    <repository><id>queztl</id><url>${queztl.repository}</url></repository>
+  </repositories>
   <dependencies>
     <dependency>
-      <groupId>io.queztl</groupId><artifactId>queztl-junit</artifactId><version>0.1.0-SNAPSHOT</version>
+      <groupId>io.queztl</groupId><artifactId>queztl-junit</artifactId><version>${queztl.release}</version>
       <scope>test</scope>
     </dependency>
     <dependency>

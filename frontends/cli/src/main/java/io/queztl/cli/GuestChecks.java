@@ -2,6 +2,7 @@ package io.queztl.cli;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import io.queztl.base.QueztlVersion;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
@@ -181,7 +182,7 @@ final class GuestChecks {
                 new Clang(
                         tools,
                         Files.createDirectory(work.resolve("work")),
-                        Files.createDirectory(work.resolve("results")))) {
+                        Files.createDirectory(work.resolve("results")), QueztlVersion.TEXT)) {
             Build build =
                     clang.compile(
                             new Source(

@@ -75,7 +75,9 @@ public final class SystemRoutes {
         members.put("Platform", Map.of("Name", "Queztl " + QueztlVersion.TEXT));
         members.put(
                 "Components",
-                List.of(Map.of("Name", "Engine", "Version", LIKE, "Details", details)));
+                List.of(
+                        Map.of("Name", "Engine", "Version", LIKE, "Details", details),
+                        Map.of("Name", "Queztl", "Version", QueztlVersion.TEXT)));
         members.put("Version", LIKE);
         members.putAll(details);
         exchange.json(200, members);

@@ -2,6 +2,7 @@ package io.queztl.bench;
 
 import static java.lang.foreign.ValueLayout.JAVA_FLOAT;
 
+import io.queztl.base.QueztlVersion;
 import io.queztl.gpu.Kernel;
 import io.queztl.gpu.Program;
 import io.queztl.gpu.Simulator;
@@ -45,7 +46,7 @@ final class GpuSimulator {
                 new Clang(
                         tools,
                         Files.createTempDirectory(folder, "clang"),
-                        Files.createTempDirectory(folder, "cache"))) {
+                        Files.createTempDirectory(folder, "cache"), QueztlVersion.TEXT)) {
             Source source =
                     new Source(BuildOptions.parse(""), "/", text, new TreeMap<>(), new TreeSet<>());
             spirv = code(clang.link(List.of(code(clang.compile(source))), false));

@@ -2,6 +2,7 @@ package io.queztl.docker.build;
 
 import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.ImageReference;
+import io.queztl.base.QueztlVersion;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.JsonObject;
 import io.queztl.docker.container.Containers;
@@ -35,10 +36,8 @@ import org.jspecify.annotations.Nullable;
  * needed. The result of a step is cached under a key that covers all its inputs.
  */
 public final class Build {
-    /**
-     * The prefix of every cache key. Change it when a Dockerfile starts to yield a different image.
-     */
-    private static final String RULES = "rules 2\n";
+    /** The prefix of every cache key: another version may build another image. */
+    private static final String RULES = QueztlVersion.TEXT + "\n";
 
     private final Containers containers;
     private final BuildOptions options;

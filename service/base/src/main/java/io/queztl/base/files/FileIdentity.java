@@ -1,5 +1,6 @@
 package io.queztl.base.files;
 
+import io.queztl.base.QueztlVersion;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.FileVisitResult;
@@ -23,7 +24,7 @@ public final class FileIdentity {
         return file.getFileName() + " " + a.size() + " " + a.lastModifiedTime() + "\n";
     }
 
-    /** Returns the fingerprint of this JVM's module path and class path, which include Queztl. */
+    /** Returns Queztl's version, and the fingerprint of this JVM's module path and class path. */
     public static String ofProgram() throws IOException {
         Set<String> lines = new TreeSet<>();
         for (String property : new String[] {"jdk.module.path", "java.class.path"}) {
@@ -41,6 +42,6 @@ public final class FileIdentity {
                 }
             }
         }
-        return String.join("", lines);
+        return "Queztl " + QueztlVersion.TEXT + "\n" + String.join("", lines);
     }
 }

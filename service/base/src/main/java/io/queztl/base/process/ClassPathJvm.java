@@ -2,6 +2,7 @@ package io.queztl.base.process;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.QueztlVersion;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.linux.Reasons;
@@ -94,7 +95,8 @@ final class ClassPathJvm {
                 options.add("-XX:CompilerDirectivesFile=" + directives);
             }
         }
-        key = JarCache.fingerprint(java() + " " + Runtime.version() + " " + OPTIONS, files);
+        String versions = QueztlVersion.TEXT + " " + Runtime.version();
+        key = JarCache.fingerprint(java() + " " + versions + " " + OPTIONS, files);
     }
 
     /** Returns the JVM for this program's jars. */

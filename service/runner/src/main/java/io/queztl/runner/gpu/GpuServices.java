@@ -2,6 +2,7 @@ package io.queztl.runner.gpu;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.QueztlVersion;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
@@ -64,7 +65,7 @@ public final class GpuServices {
         CacheFolder cache = CacheFolder.of(home);
         Path work = WorkFolder.make(cache.folder(LlvmPackages.FOLDER), "build");
         try {
-            CompilerServer.serve(in, out, work, cache.folder("opencl"));
+            CompilerServer.serve(in, out, work, cache.folder("opencl"), QueztlVersion.TEXT);
         } finally {
             FileTrees.deleteQuietly(work);
         }

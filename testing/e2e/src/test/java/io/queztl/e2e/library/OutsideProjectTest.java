@@ -1,7 +1,11 @@
 package io.queztl.e2e.library;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.base.QueztlVersion;
+import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import io.queztl.e2e.support.LocalRegistry;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Tool;
@@ -9,42 +13,52 @@ import io.queztl.testkit.LongTest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipFile;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Somebody else's Maven projects have VMs from the libraries that a clone installs. */
+/** What {@code ./dev release} builds, and other people's Maven projects that use it. */
 @Timeout(7200)
 class OutsideProjectTest {
     private static final Path ROOT = Path.of("../..").toAbsolutePath().normalize();
+    private static final String KEY = "release@example.org";
 
-    /** With the clone, and a repository that is not the user's own. */
+    /** With the release, gpg's keys, and a local repository that is not the user's own. */
     @TempDir static Path libraries = Path.of("");
 
     @TempDir Path folder = Path.of("");
 
+    private static Release release = new Release(Path.of(""), "");
+
     @BeforeAll
-    static void install() throws Exception {
-        Path clone = libraries.resolve("clone");
-        run(libraries, "git", "clone", "-q", "--depth=1", "file://" + ROOT, clone.toString());
-        maven(
-                clone,
-                "-q",
-                "install",
-                "-Dmaven.test.skip=true",
-                "-pl",
-                "frontends/junit,frontends/testcontainers",
-                "-am");
+    static void buildRelease() throws Exception {
+        Files.setPosixFilePermissions(libraries, PosixFilePermissions.fromString("rwx------"));
+        run(libraries, "gpg", "--batch", "--passphrase=", "--quick-gen-key", KEY, "ed25519");
+        release = Release.build(libraries, settings(), "maven", "chart");
+    }
+
+    private static Map<String, String> settings() {
+        return Map.of(
+                "GNUPGHOME", libraries.toString(),
+                "QUEZTL_SIGNING_KEY", KEY,
+                "QUEZTL_MAINTAINER", "Tests & Co <" + KEY + ">",
+                "QUEZTL_PROJECT_URL", "https://example.org/queztl");
     }
 
     /** The engine of Testcontainers would stay for more tests. */
     @AfterAll
-    static void endEngine() {
+    static void endEngine() throws Exception {
+        run(libraries, "gpgconf", "--kill", "gpg-agent");
         OwnFolders.endProcesses(libraries);
     }
 
@@ -53,6 +67,8 @@ class OutsideProjectTest {
         words.add(libraries.resolve("clone/mvnw").toString());
         words.addAll(
                 List.of("-B", "-ntp", "-Dmaven.repo.local=" + libraries.resolve("repository")));
+        words.add("-Dqueztl.release=" + release.version());
+        words.add("-Dqueztl.repository=" + release.maven().toUri());
         words.addAll(List.of(more));
         return run(where, words.toArray(String[]::new));
     }
@@ -61,6 +77,7 @@ class OutsideProjectTest {
         ProcessBuilder builder = new ProcessBuilder(words).directory(where.toFile());
         // The engine that the tests have is theirs alone.
         builder.environment().put("XDG_RUNTIME_DIR", libraries.toString());
+        builder.environment().put("GNUPGHOME", libraries.toString());
         builder.environment().remove("DOCKER_HOST");
         return Tool.run(builder);
     }
@@ -79,6 +96,59 @@ class OutsideProjectTest {
 
     private static void tell(String said, String beginning) {
         said.lines().filter(line -> line.startsWith(beginning)).forEach(System.err::println);
+    }
+
+    @Test
+    void everyArtifact_isCompleteAndSigned() throws Exception {
+        String[] ids = requireNonNull(release.maven().resolve("io/queztl").toFile().list());
+        assertThat(ids)
+                .contains("queztl", "queztl-junit", "queztl-testcontainers", "queztl-stock")
+                .doesNotContain("queztl-testkit", "queztl-test-limits");
+        for (String id : ids) {
+            assertThat(release.artifact(id, ".pom"))
+                    .content()
+                    .contains("<description>", "<license>", "<name>Tests &amp; Co</name>")
+                    .contains("<url>https://example.org/queztl</url>", "<connection>scm:git:")
+                    .doesNotContain("${");
+            List<String> jars = List.of(".jar", "-sources.jar", "-javadoc.jar");
+            for (String suffix : id.equals("queztl-parent") ? List.of(".pom") : jars) {
+                assertThat(release.artifact(id, suffix + ".sha1")).exists();
+                run(libraries, "gpg", "--verify", "" + release.artifact(id, suffix + ".asc"));
+            }
+        }
+        try (ZipFile javadoc = new ZipFile(release.artifact("queztl", "-javadoc.jar").toFile())) {
+            assertThat(javadoc.stream().map(ZipEntry::getName))
+                    .anyMatch(name -> name.endsWith("io/queztl/Vm.html"));
+        }
+        run(release.files(), "gpg", "--verify", "SHA256SUMS.asc", "SHA256SUMS");
+        assertThat(run(release.files(), "sha256sum", "--check", "SHA256SUMS")).hasLineCount(3);
+    }
+
+    @Test
+    void sbom_listsTheLibrariesAndWhatElseIsBundled() throws Exception {
+        Path file = release.files().resolve("queztl-" + release.version() + ".cdx.json");
+        JsonObject sbom = JsonObject.of(Json.parse(Files.readString(file)));
+        assertThat(sbom.text("bomFormat")).isEqualTo("CycloneDX");
+        assertThat(sbom.objects("components").stream().map(each -> each.text("name")))
+                .contains("picocli", "jetty-server", "ratis-server", "queztl-daemon")
+                .contains("openjdk", "busybox-static", "@novnc/novnc", "@xterm/xterm")
+                .anyMatch(name -> name.startsWith("linux-"))
+                .doesNotContain("assertj-core", "junit-jupiter", "queztl-testkit");
+    }
+
+    @Test
+    void chart_hasTheVersion_andUsesTheImageOfIt() throws Exception {
+        String version = release.version();
+        assertThat(run(release.files(), "tar", "-xOf", "queztl-" + version + ".tgz"))
+                .contains("\nversion: " + version + "\n", "  tag: \"" + version + "\"\n");
+    }
+
+    @Test
+    @LongTest
+    void secondBuild_inAnotherFolder_hasIdenticalJars() throws Exception {
+        Map<String, String> settings = new HashMap<>(settings());
+        settings.putAll(Map.of("TZ", "Asia/Tokyo", "LC_ALL", "C"));
+        assertThat(Release.build(folder, settings, "maven").jars()).isEqualTo(release.jars());
     }
 
     @Test

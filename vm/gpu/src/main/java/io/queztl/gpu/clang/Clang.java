@@ -43,9 +43,6 @@ public final class Clang implements OpenClCompiler {
                     "cl_khr_int64_base_atomics",
                     "cl_khr_int64_extended_atomics");
 
-    /** Part of every key in the cache; it changes with the steps of a build. */
-    private static final int RECIPE = 1;
-
     private static final int MAX_RESULT = 24 << 20;
     private static final String SYSTEM = "/.queztl-system";
 
@@ -70,12 +67,13 @@ public final class Clang implements OpenClCompiler {
      *
      * @param work an empty folder for this object alone
      * @param cache the folder of results
+     * @param version Queztl's version, which is part of every key in the cache
      * @throws IOException if the host cannot confine the compiler
      */
-    public Clang(Toolchain tools, Path work, Path cache) throws IOException {
+    public Clang(Toolchain tools, Path work, Path cache, String version) throws IOException {
         this.tools = tools;
         this.cache = new BuildCache(cache);
-        identity = RECIPE + " " + tools.identity();
+        identity = version + " " + tools.identity();
         folder = work.toRealPath();
         shell = new ConfinedShell(tools, folder);
     }

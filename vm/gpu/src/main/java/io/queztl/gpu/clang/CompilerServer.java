@@ -22,8 +22,9 @@ public final class CompilerServer {
      *
      * @param work an empty folder for this process alone
      * @param cache the folder of results
+     * @param version Queztl's version, which is part of every key in the cache
      */
-    public static void serve(InputStream input, OutputStream output, Path work, Path cache)
+    public static void serve(InputStream input, OutputStream output, Path work, Path cache, String version)
             throws IOException, InterruptedException {
         DataInputStream in = new DataInputStream(input);
         DataOutputStream out = new DataOutputStream(output);
@@ -36,7 +37,7 @@ public final class CompilerServer {
                         Path.of(first.takeText()));
         Clang clang;
         try {
-            clang = new Clang(tools, work, cache);
+            clang = new Clang(tools, work, cache, version);
         } catch (IOException e) {
             new BuildMessage().add(String.valueOf(e.getMessage())).write(out);
             return;

@@ -43,7 +43,7 @@ class ClangTest {
     @Test
     void include_namesTheGuestsFile_neverTheHosts() throws IOException {
         Path secret = Files.writeString(folder.resolve("a b.h"), "#error the host's");
-        try (Clang clang = new Clang(tools(), newFolder(), newFolder())) {
+        try (Clang clang = new Clang(tools(), newFolder(), newFolder(), "1")) {
             Source source = source("#define NAME \"%s\"\n#include NAME\n".formatted(secret), "");
             assertThat(clang.compile(source).needed()).containsExactly(secret.toString());
             source.absent().add(secret.toString());
@@ -106,7 +106,7 @@ class ClangTest {
     @Test
     void forgedRequestOfARunner_reachesNeitherClangNorTheCache() throws IOException {
         Path cache = newFolder();
-        try (Clang clang = new Clang(tools(), newFolder(), cache)) {
+        try (Clang clang = new Clang(tools(), newFolder(), cache, "1")) {
             for (String flag : List.of("-load", "-DA\0-DB", "-DA\n-load")) {
                 assertThat(CompilerServer.build(clang, request(flag)).log())
                         .contains("the host cannot compile");
@@ -129,7 +129,7 @@ class ClangTest {
     void secondBuild_needsNoCompiler_unlessTheCacheIsDamaged() throws IOException {
         Path cache = newFolder();
         Source source = source("kernel void k(global int *x) { *x = N; }", "-DN=1");
-        Clang clang = new Clang(tools(), newFolder(), cache);
+        Clang clang = new Clang(tools(), newFolder(), cache, "1");
         byte[] object = clang.compile(source).code();
         clang.close();
         assertThat(clang.compile(source).code()).isNotEmpty().isEqualTo(object);

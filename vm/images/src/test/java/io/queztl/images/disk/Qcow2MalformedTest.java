@@ -23,14 +23,16 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Malformed qcow2 images, in a JVM with a heap of 256 MiB: each is refused in one sentence, or is
- * used without any other error, and takes less than two seconds of processor time.
+ * used without any other error, and takes bounded processor time.
  */
 @Timeout(1800)
 class Qcow2MalformedTest {
     private static final int CLUSTER = 4096;
     private static final int L1 = 36;
     private static final int VERSION_3_HEADER = 112;
-    private static final int LIMIT_MILLIS = 2_000;
+
+    /** Ten times what the largest case takes on a slow host. An unbounded one takes hours. */
+    private static final int LIMIT_MILLIS = 20_000;
 
     @TempDir private Path folder = Path.of("");
 
