@@ -3,6 +3,7 @@ package io.queztl.e2e.docker;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.base.QueztlVersion;
 import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.LocalRegistry;
 import io.queztl.e2e.support.OwnFolders;
@@ -76,6 +77,11 @@ class DockerTest extends DockerFixture {
             return new String(
                     Channels.newInputStream(engine).readAllBytes(), StandardCharsets.UTF_8);
         }
+    }
+
+    @Test
+    void version_hasAComponentForQueztl() throws Exception {
+        assertThat(done("version")).containsPattern("Queztl:\\s+Version:\\s+\\Q" + QueztlVersion.TEXT);
     }
 
     @Test
