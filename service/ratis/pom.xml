@@ -23,7 +23,7 @@
     <finalName>ratis</finalName>
     <plugins>
       <plugin>
-        <!-- The merge starts from an empty jar, not from the result of the last build. -->
+        <!-- The merge starts from a jar with only the README, not from the result of the last build. -->
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-jar-plugin</artifactId>
         <configuration><forceCreation>${ratis.fresh}</forceCreation><archive><addMavenDescriptor>false</addMavenDescriptor></archive></configuration>
         <!-- Early, because "mvn test" needs the merged jar too. -->

@@ -182,7 +182,8 @@ final class GuestChecks {
                 new Clang(
                         tools,
                         Files.createDirectory(work.resolve("work")),
-                        Files.createDirectory(work.resolve("results")), QueztlVersion.TEXT)) {
+                        Files.createDirectory(work.resolve("results")),
+                        QueztlVersion.TEXT)) {
             Build build =
                     clang.compile(
                             new Source(

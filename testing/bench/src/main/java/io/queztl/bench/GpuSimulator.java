@@ -46,7 +46,8 @@ final class GpuSimulator {
                 new Clang(
                         tools,
                         Files.createTempDirectory(folder, "clang"),
-                        Files.createTempDirectory(folder, "cache"), QueztlVersion.TEXT)) {
+                        Files.createTempDirectory(folder, "cache"),
+                        QueztlVersion.TEXT)) {
             Source source =
                     new Source(BuildOptions.parse(""), "/", text, new TreeMap<>(), new TreeSet<>());
             spirv = code(clang.link(List.of(code(clang.compile(source))), false));

@@ -81,7 +81,8 @@ class DockerTest extends DockerFixture {
 
     @Test
     void version_hasAComponentForQueztl() throws Exception {
-        assertThat(done("version")).containsPattern("Queztl:\\s+Version:\\s+\\Q" + QueztlVersion.TEXT);
+        assertThat(done("version"))
+                .containsPattern("Queztl:\\s+Version:\\s+\\Q" + QueztlVersion.TEXT);
     }
 
     @Test

@@ -3,7 +3,6 @@ package io.queztl.e2e.library;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.base.QueztlVersion;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.JsonObject;
 import io.queztl.e2e.support.LocalRegistry;
@@ -49,10 +48,14 @@ class OutsideProjectTest {
 
     private static Map<String, String> settings() {
         return Map.of(
-                "GNUPGHOME", libraries.toString(),
-                "QUEZTL_SIGNING_KEY", KEY,
-                "QUEZTL_MAINTAINER", "Tests & Co <" + KEY + ">",
-                "QUEZTL_PROJECT_URL", "https://example.org/queztl");
+                "GNUPGHOME",
+                libraries.toString(),
+                "QUEZTL_SIGNING_KEY",
+                KEY,
+                "QUEZTL_MAINTAINER",
+                "Tests & Co <" + KEY + ">",
+                "QUEZTL_PROJECT_URL",
+                "https://example.org/queztl");
     }
 
     /** The engine of Testcontainers would stay for more tests. */

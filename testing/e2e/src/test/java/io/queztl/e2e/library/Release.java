@@ -39,7 +39,8 @@ record Release(Path files, String version) {
 
     /** Returns the file of an artifact in the Maven repository, such as its "-sources.jar". */
     Path artifact(String id, String suffix) {
-        return maven().resolve("io/queztl/%s/%s/%s-%s%s".formatted(id, version, id, version, suffix));
+        return maven().resolve(
+                        "io/queztl/%s/%s/%s-%s%s".formatted(id, version, id, version, suffix));
     }
 
     /** Returns the hash of each jar in the Maven repository, by its name. */

@@ -82,7 +82,9 @@ class StaleClassesTest {
         for (Map.Entry<String, String> each : sources.entrySet()) {
             Path file = source(module, each.getKey());
             for (Path copy :
-                    List.of(file, checkout.resolve("target/compiled/" + checkout.relativize(file)))) {
+                    List.of(
+                            file,
+                            checkout.resolve("target/compiled/" + checkout.relativize(file)))) {
                 Files.createDirectories(copy.getParent());
                 Files.writeString(copy, "package " + module + ";\n" + each.getValue());
             }

@@ -24,7 +24,8 @@ public final class CompilerServer {
      * @param cache the folder of results
      * @param version Queztl's version, which is part of every key in the cache
      */
-    public static void serve(InputStream input, OutputStream output, Path work, Path cache, String version)
+    public static void serve(
+            InputStream input, OutputStream output, Path work, Path cache, String version)
             throws IOException, InterruptedException {
         DataInputStream in = new DataInputStream(input);
         DataOutputStream out = new DataOutputStream(output);

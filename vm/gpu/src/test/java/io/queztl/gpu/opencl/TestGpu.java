@@ -49,7 +49,8 @@ final class TestGpu implements AutoCloseable {
         return new Clang(
                 Objects.requireNonNull(tools),
                 Files.createTempDirectory(folder, "work"),
-                Files.createDirectories(folder.resolve("cache")), "1");
+                Files.createDirectories(folder.resolve("cache")),
+                "1");
     }
 
     static OpenClService simulator(Path folder, long memory, int timePercent) throws IOException {
