@@ -76,6 +76,8 @@
     <test.jit>-XX:TieredStopAtLevel=1</test.jit>
     <!-- Maven tests a module only after those below it, so the slow ones set 2 to keep both cores busy. -->
     <test.forks>1</test.forks>
+    <!-- scripts/test.sh chooses the set of unit tests by this. -->
+    <queztl.unit.groups></queztl.unit.groups>
     <test.jvmArgs>${test.jit} -Xmx2g --sun-misc-unsafe-memory-access=allow -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED,io.queztl.linux</test.jvmArgs>
   </properties>
 
@@ -148,6 +150,7 @@
         <configuration>
           <argLine>${test.jvmArgs}</argLine>
           <forkCount>${test.forks}</forkCount>
+          <groups>${queztl.unit.groups}</groups>
           <trimStackTrace>false</trimStackTrace>
           <!-- By this, the time limit finds the detached processes of a JVM's tests. -->
           <environmentVariables><TEST_JVM_ID>${project.basedir} ${maven.build.timestamp} ${surefire.forkNumber}</TEST_JVM_ID></environmentVariables>

@@ -121,19 +121,22 @@ for option; do
 done
 
 has() { [ -e "$1" ] || command -v "$1" >/dev/null 2>&1; }
-is_offered() { LC_ALL=C apt-cache policy "$1" 2>/dev/null | grep 'Candidate: [0-9]' >/dev/null; }
+
+# Prints those of some packages that apt has. Each call can take a second.
+offered_of() {
+    LC_ALL=C apt-cache policy "$@" 2>/dev/null | awk -F : '/^[^ ]/ { name = $1 } /Candidate: [0-9]/ { print name }'
+}
 
 # Prints the version of LLVM to use: one that is installed, else one that apt has. The order is
 # that of Toolchain.VERSIONS.
 llvm_version() {
-    local check version
-    for check in has is_offered; do
-        for version in 15 19 18 17 16 14; do
-            if $check "clang-$version" && $check "llvm-spirv-$version"; then
-                echo "$version"
-                return
-            fi
-        done
+    local offered version versions=(15 19 18 17 16 14)
+    for version in "${versions[@]}"; do
+        if has "clang-$version" && has "llvm-spirv-$version"; then echo "$version" && return; fi
+    done
+    offered=$(offered_of "${versions[@]/#/clang-}" "${versions[@]/#/llvm-spirv-}" || true)
+    for version in "${versions[@]}"; do
+        if [ "$(grep -c -e "-$version\$" <<<"$offered")" = 2 ]; then echo "$version" && return; fi
     done
     echo 15
 }
@@ -187,8 +190,9 @@ install_from_apt() {
     "${root[@]}" apt-get update -qq -o Acquire::http::Timeout=30 >"$log" 2>&1 || true
     find_missing
     # One name that this release does not have would fail the whole installation.
+    mapfile -t offered < <(offered_of "${missing[@]}")
     for package in "${missing[@]}"; do
-        if is_offered "$package"; then offered+=("$package"); else unknown+=("$package"); fi
+        [[ " ${offered[*]} " == *" $package "* ]] || unknown+=("$package")
     done
     if [ ${#offered[@]} -gt 0 ]; then
         echo "dev: installing with apt-get (its output is in $log): ${offered[*]}"

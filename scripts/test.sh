@@ -115,10 +115,11 @@ if [ -n "$names" ]; then
     mapfile -t modules < <(modules_of "$names")
     [[ $set != first || ${modules[*]} != *testing/e2e* ]] || packages=--rest
 elif [ "$set" = first ]; then
-    arguments+=(-Dqueztl.e2e.groups=journey -Dqueztl.debian13.skip=true)
+    arguments+=('-Dqueztl.unit.groups=!second-case' -Dqueztl.e2e.groups=journey -Dqueztl.debian13.skip=true)
 elif [ "$set" = rest ]; then
-    arguments+=('-Dqueztl.e2e.groups=!journey')
-    modules=(testing/e2e)
+    arguments+=(-Dqueztl.unit.groups=second-case '-Dqueztl.e2e.groups=!journey')
+    mapfile -t modules < <(grep -rl @SecondCase ./*/*/src/test/java | cut -d / -f 2,3 | sort -u)
+    modules+=(testing/e2e)
 fi
 if $only_e2e; then
     arguments+=(-Dqueztl.debian13.skip=true)

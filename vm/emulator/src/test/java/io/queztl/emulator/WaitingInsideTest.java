@@ -1,5 +1,6 @@
 package io.queztl.emulator;
 
+import io.queztl.limits.SecondCase;
 import io.queztl.machine.cpu.Accelerator;
 import io.queztl.machine.cpu.CpuModel;
 import io.queztl.machine.cpu.CpuState;
@@ -19,6 +20,7 @@ import org.jspecify.annotations.Nullable;
  * The contract does not depend on how the software CPU halts: here one waits inside {@code run}, as
  * a kernel's vCPU does, and never says that it is halted.
  */
+@SecondCase
 class WaitingInsideTest extends AcceleratorContract {
     @Override
     protected Accelerator accelerator() {

@@ -9,6 +9,7 @@ import io.queztl.gpu.device.DeviceMemory;
 import io.queztl.gpu.device.GpuException;
 import io.queztl.gpu.device.NdRange;
 import io.queztl.gpu.spirv.Opcode;
+import io.queztl.limits.SecondCase;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.random.Seeds;
 import java.lang.foreign.MemorySegment;
@@ -32,6 +33,7 @@ import org.junit.jupiter.api.Test;
  */
 class HostileKernelTest {
     @Test
+    @SecondCase
     void fuzzedKernels_areRefusedOrConfined() {
         long first = Seeds.seed("HostileKernelTest");
         int count = Integer.getInteger("queztl.gpu.kernels", Seeds.all() ? 10_000 : 120);

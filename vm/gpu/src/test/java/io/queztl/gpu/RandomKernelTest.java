@@ -2,6 +2,7 @@ package io.queztl.gpu;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.limits.SecondCase;
 import io.queztl.testkit.random.Seeds;
 import java.lang.foreign.MemorySegment;
 import java.util.List;
@@ -10,6 +11,7 @@ import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 
 /** The compiler against the interpreter. {@code -Dqueztl.gpu.kernels=N} sets how many kernels. */
+@SecondCase
 class RandomKernelTest {
     @Test
     void randomKernels_giveTheInterpretersResults() {

@@ -8,6 +8,7 @@ import io.queztl.base.process.HostIo;
 import io.queztl.cli.Cli;
 import io.queztl.cli.run.OptionTable.Decision;
 import io.queztl.cli.run.OptionTable.Kind;
+import io.queztl.limits.SecondCase;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -160,6 +161,7 @@ class OptionTableTest {
 
     @ParameterizedTest
     @EnumSource
+    @SecondCase
     void eachOption_changesTheDescription_isRefused_orDrawsAWarning(Kind kind) {
         SoftAssertions softly = new SoftAssertions();
         Result plain = print(guest(kind));

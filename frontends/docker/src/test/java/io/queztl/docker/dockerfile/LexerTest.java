@@ -3,6 +3,7 @@ package io.queztl.docker.dockerfile;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.queztl.limits.SecondCase;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -90,6 +91,7 @@ class LexerTest {
     }
 
     @Test
+    @SecondCase
     void hostileWords_meetALimit() {
         variables.put("L", "a".repeat(128 << 10));
         assertThat(lexer.word("$L")).hasSize(128 << 10);

@@ -3,6 +3,7 @@ package io.queztl.docker.ssh;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.queztl.limits.SecondCase;
 import io.queztl.testkit.Prerequisites;
 import io.queztl.testkit.random.Seeds;
 import java.io.BufferedReader;
@@ -102,6 +103,7 @@ class SshForwarderTest {
     /** Old clients have the second algorithms only. */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
+    @SecondCase
     void programs_reachTheClientsPort(boolean old) throws Exception {
         String[] options =
                 old
@@ -174,6 +176,7 @@ class SshForwarderTest {
 
     /** That client drops its session if a message follows a channel's CLOSE. */
     @Test
+    @SecondCase
     void testcontainersClient_survivesHalfCloses() throws Exception {
         try (ServerSocket service = echoService();
                 SshForwarder server = SshForwarder.start("known", told::add)) {

@@ -3,6 +3,7 @@ package io.queztl.base.json;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.queztl.limits.SecondCase;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -46,6 +47,7 @@ class JsonTest {
     }
 
     @Test
+    @SecondCase
     void parse_randomTexts_throwNothingElse() {
         Random random = new Random(1);
         String alphabet = "{}[]\",:\\u01truefalsn.eE+- ";

@@ -3,6 +3,7 @@ package io.queztl.base.process;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.limits.SecondCase;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -21,6 +22,7 @@ class ProcessGuardTest {
     }
 
     @Test
+    @SecondCase
     void programOnAFullDisk_isEnded() throws Exception {
         String mount = folder.toString();
         assumeTrue(

@@ -28,6 +28,7 @@ import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
 import io.queztl.images.disk.UnlockedImage;
+import io.queztl.limits.SecondCase;
 import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.Lineage;
 import io.queztl.store.vm.AsideRestore;
@@ -428,6 +429,7 @@ class CheckpointPartTest extends HoldersFixture {
     }
 
     @Test
+    @SecondCase
     void folderFromABackup_isOutdated_andOverwritesNoCheckpoint() throws Exception {
         awaitProtection(a, "b", "c");
         backUp(false);
@@ -447,6 +449,7 @@ class CheckpointPartTest extends HoldersFixture {
     }
 
     @Test
+    @SecondCase
     void newerCheckpointOfAHolderThatWasAway_isSetAside_andBecomesAVm() throws Exception {
         awaitProtection(a, "b", "c");
         Daemon b = daemon("b");

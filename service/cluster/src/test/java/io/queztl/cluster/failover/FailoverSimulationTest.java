@@ -3,6 +3,7 @@ package io.queztl.cluster.failover;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import io.queztl.limits.SecondCase;
 import io.queztl.testkit.LongTest;
 import java.util.Map;
 import java.util.TreeMap;
@@ -90,6 +91,7 @@ final class FailoverSimulationTest {
     @ParameterizedTest
     @EnumSource(
             names = {"UNRECORDED_GRACE", "ABSENCE_IS_REMOVAL", "NO_LINEAGE", "FILES_ARE_BELIEVED"})
+    @SecondCase
     void plantedFaultThatShowsSoon_isFound(Fault fault) {
         plantedFault_isFound(fault);
     }

@@ -10,10 +10,12 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.FileTrees;
 import io.queztl.cluster.state.TestRecords;
 import io.queztl.cluster.state.VmChange;
+import io.queztl.limits.SecondCase;
 import org.junit.jupiter.api.Test;
 
 class InvitationTest extends NodesFixture {
     @Test
+    @SecondCase
     void nodeWithoutItsFiles_replacesItsFormerSelf_butNoRunningNode() throws Exception {
         TestNode a = founder();
         Invitations invitations = a.service().invitations();

@@ -9,6 +9,7 @@ import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.MemberChange;
 import io.queztl.cluster.state.MigrationChange;
 import io.queztl.cluster.state.Seat;
+import io.queztl.limits.SecondCase;
 import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,6 +24,7 @@ import org.junit.jupiter.api.Test;
 /** Clusters of real Ratis servers in this JVM, whose nodes come, go and fail. */
 class MembershipTest extends NodesFixture {
     @Test
+    @SecondCase
     void twoNodes_haveOneVoter_whichHandsOverWhenItLeaves() throws Exception {
         TestNode a = founder();
         TestNode b = joined(a);
@@ -57,6 +59,7 @@ class MembershipTest extends NodesFixture {
     }
 
     @Test
+    @SecondCase
     void minority_refusesChanges_untilItIsRecovered_andTheOthersLearnTheirFate() throws Exception {
         TestNode a = founder();
         TestNode b = joined(a);
@@ -109,6 +112,7 @@ class MembershipTest extends NodesFixture {
     }
 
     @Test
+    @SecondCase
     void leaderThatHasJustLostItsMajority_refusesReads() throws Exception {
         TestNode leader = leader(joined(joined(founder())));
         await(

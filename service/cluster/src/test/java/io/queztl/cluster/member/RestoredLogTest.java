@@ -8,6 +8,7 @@ import io.queztl.api.cluster.NodeAddress;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.FileTrees;
 import io.queztl.cluster.state.Seat;
+import io.queztl.limits.SecondCase;
 import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,6 +23,7 @@ import java.util.concurrent.Future;
 import org.junit.jupiter.api.Test;
 
 /** Clusters of real Ratis servers whose nodes return with old files, or at new addresses. */
+@SecondCase
 class RestoredLogTest extends NodesFixture {
     private Path backUp(TestNode node) throws Exception {
         node.stop();

@@ -2,7 +2,6 @@ package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.ServedNodes;
 import io.queztl.testkit.LongTest;
@@ -33,7 +32,6 @@ class ClusterServeTest {
     }
 
     @Test
-    @Journey("nodes as containers or pods")
     void stoppedNode_handsOverItsVm_andReturnsAtANewAddress() throws Exception {
         nodes.start("a", "b", "c");
         nodes.awaitMembers("a", "a", "b", "c");

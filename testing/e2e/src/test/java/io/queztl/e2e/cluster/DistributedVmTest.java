@@ -3,7 +3,6 @@ package io.queztl.e2e.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.process.QueztlProgram;
-import io.queztl.e2e.support.Journey;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
@@ -51,7 +50,6 @@ class DistributedVmTest extends ClusterFixture {
     }
 
     @Test
-    @Journey("one Linux over several nodes")
     void twoNodesOfTwoVcpus_runOneLinux_untilOneIsKilled() throws Exception {
         node(1).done("run", "-d", "--name", "big", "--nodes", "2", "-c", "4", "-m", "256M");
         assertThat(

@@ -3,7 +3,6 @@ package io.queztl.e2e.kvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.e2e.support.GuestProgram;
-import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.Tool;
 import io.queztl.testkit.LongTest;
 import java.io.RandomAccessFile;
@@ -110,7 +109,6 @@ class VfioTest {
     }
 
     @Test
-    @Journey("PCI devices of the host")
     void guest_readsAnAssignedDisk() throws Exception {
         Map<String, String> parts =
                 host().run(

@@ -2,6 +2,7 @@ package io.queztl.emulator.fpu;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.limits.SecondCase;
 import io.queztl.linux.NativeCode;
 import io.queztl.testkit.random.Seeds;
 import java.io.IOException;
@@ -152,6 +153,7 @@ class FusedMultiplyAddTest {
     }
 
     @Test
+    @SecondCase
     void fromHalf_onRandomOperands_agreesWithTheHost() throws IOException {
         compare(
                 FROM_HALF,

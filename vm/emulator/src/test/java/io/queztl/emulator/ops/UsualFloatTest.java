@@ -9,6 +9,7 @@ import io.queztl.emulator.cpu.Shared;
 import io.queztl.emulator.fpu.Float32;
 import io.queztl.emulator.fpu.Float64;
 import io.queztl.emulator.fpu.FloatStatus;
+import io.queztl.limits.SecondCase;
 import io.queztl.machine.bus.Bus;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.machine.time.VmClock;
@@ -22,6 +23,7 @@ import org.junit.jupiter.api.Test;
  * and PE set, where Java's arithmetic does the work: at the edges of what it may do, results and
  * flags are those of package {@code fpu}, which other tests hold against the host.
  */
+@SecondCase
 class UsualFloatTest {
     private static final int CASES = 100_000;
     private static final int D = 8, A = 12, B = 16;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.emulator.cpu.CpuidTable;
 import io.queztl.emulator.decode.Decoder;
 import io.queztl.emulator.decode.Insn;
+import io.queztl.limits.SecondCase;
 import io.queztl.testkit.Prerequisites;
 import io.queztl.testkit.random.Seeds;
 import java.io.IOException;
@@ -30,6 +31,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * The decoder against GNU objdump: instruction lengths and names over random bytes and over the
  * code of real programs.
  */
+@SecondCase
 class DecoderTest {
     private static final int SLOT = 64;
     private static final int SLOTS = 20_000;

@@ -12,6 +12,7 @@ import io.queztl.emulator.cpu.GuestException;
 import io.queztl.emulator.interpret.CodeForm;
 import io.queztl.emulator.interpret.OneInstruction;
 import io.queztl.emulator.interpret.OneRegion;
+import io.queztl.limits.SecondCase;
 import io.queztl.testkit.random.Seeds;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
@@ -79,6 +80,7 @@ class RegionTest {
     }
 
     @Test
+    @SecondCase
     void blocksWithJumps_inARegion_doWhatTheInterpreterDoes() throws IOException {
         run("blocks with jumps", CodeForm.BYTECODE, 2, 6);
     }

@@ -7,6 +7,7 @@ import io.queztl.emulator.ExecutionMode;
 import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.decode.InstructionTable;
 import io.queztl.emulator.decode.Row;
+import io.queztl.limits.SecondCase;
 import io.queztl.machine.cpu.VcpuExit;
 import io.queztl.testkit.random.Seeds;
 import java.util.Arrays;
@@ -55,6 +56,7 @@ final class GarbageTest {
     }
 
     @Test
+    @SecondCase
     void protectedMode_survivesGarbage() {
         run(() -> Guest.protectedMode(ExecutionMode.INTERPRETER));
     }
@@ -66,6 +68,7 @@ final class GarbageTest {
 
     @ParameterizedTest
     @EnumSource
+    @SecondCase
     void longModeWithoutSingleSteps_survivesGarbage(ExecutionMode mode) throws Exception {
         AtomicReference<Guest> current = new AtomicReference<>();
         Thread kicker =

@@ -6,6 +6,7 @@ import io.queztl.emulator.ExecutionMode;
 import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.cpu.Flags;
 import io.queztl.emulator.interpret.Interpreter;
+import io.queztl.limits.SecondCase;
 import io.queztl.machine.cpu.VcpuExit;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
@@ -78,6 +79,7 @@ final class TranslationTest {
     }
 
     @Test
+    @SecondCase
     void readModifyWriteOfTheNextInstruction_isSeenAtOnce() {
         // 1: inc byte ptr [rip+2f+1]; 2: mov eax, 0; add rbx, rax; dec ecx; jnz 1b; hlt
         g.code(Guest.CODE, "fe0501000000b8000000004801c3ffc975eef4");
@@ -90,6 +92,7 @@ final class TranslationTest {
     }
 
     @Test
+    @SecondCase
     void lockedStoreAndStringStore_toTheNextInstruction_areSeenAtOnce() {
         // 1: lock inc byte ptr [rip+2f+1]; 2: mov eax, 0; add rbx, rax; mov al, cl; mov edi,
         // OFFSET 4f+1; stosb; 4: mov eax, 0; add rdx, rax; movd xmm0, ecx; movd [rip+5f+1], xmm0;

@@ -2,6 +2,7 @@ package io.queztl.images.disk;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.limits.SecondCase;
 import io.queztl.linux.HostFile;
 import io.queztl.testkit.random.Seeds;
 import java.io.BufferedReader;
@@ -16,6 +17,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** A writer that is killed: what it acknowledged after a flush is there, the image consistent. */
+@SecondCase
 class CrashTest {
 
     private static final int BLOCK = 4096;

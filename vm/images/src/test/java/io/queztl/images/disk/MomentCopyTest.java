@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.limits.SecondCase;
 import io.queztl.testkit.random.Seeds;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
@@ -107,6 +108,7 @@ class MomentCopyTest {
 
     @ParameterizedTest
     @EnumSource(Kept.class)
+    @SecondCase
     void copy_hasWhatTheImageHeldAtThatMoment(Kept kept) throws Exception {
         long seed = Seeds.seed("MomentCopyTest");
         Random random = new Random(seed);
@@ -369,6 +371,7 @@ class MomentCopyTest {
     }
 
     @Test
+    @SecondCase
     void copyThatIsGivenUp_leavesNothing() throws Exception {
         Path disk = make(Kept.OVERLAY_OF_RAW, new Random(1));
         Path saved = Files.createDirectory(folder.resolve("saved"));

@@ -3,6 +3,7 @@ package io.queztl.images.disk;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.queztl.limits.SecondCase;
 import io.queztl.linux.HostFile;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
@@ -189,6 +190,7 @@ class Qcow2ImageTest {
                 "lazy_refcounts=on",
                 "compression_type=zstd"
             })
+    @SecondCase
     void imageOfQemu_isReadAndWritten(String options) throws Exception {
         Prerequisites.require(hasQemu(), "qemu-img is not installed");
         long seed = System.nanoTime();
@@ -267,6 +269,7 @@ class Qcow2ImageTest {
     }
 
     @Test
+    @SecondCase
     void malformedImages_areRefusedOrGoOnWithoutOtherErrors() throws Exception {
         long seed = System.nanoTime();
         System.out.println("seed " + seed);

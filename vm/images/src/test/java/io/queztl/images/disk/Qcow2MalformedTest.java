@@ -2,6 +2,7 @@ package io.queztl.images.disk;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.limits.SecondCase;
 import io.queztl.linux.HostFile;
 import io.queztl.testkit.random.Seeds;
 import java.io.IOException;
@@ -26,6 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
  * used without any other error, and takes bounded processor time.
  */
 @Timeout(1800)
+@SecondCase
 class Qcow2MalformedTest {
     private static final int CLUSTER = 4096;
     private static final int L1 = 36;

@@ -9,6 +9,7 @@ import io.queztl.images.partition.MemoryImage;
 import io.queztl.images.tree.FileNode;
 import io.queztl.images.tree.FileTree;
 import io.queztl.images.tree.Spool;
+import io.queztl.limits.SecondCase;
 import io.queztl.testkit.random.Seeds;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -209,6 +210,7 @@ class Ext4ReaderTest {
     /** Bytes are flipped where tables are; whatever comes of it ends, soon, and as documented. */
     @ParameterizedTest
     @ValueSource(strings = {"-t ext4 -b 1024", "-t ext3 -b 1024 -J size=1"})
+    @SecondCase
     void damagedFileSystem_isReadOrRefused(String options) throws Exception {
         Path file = make(options);
         long used = block(file, "/many/name2");

@@ -3,6 +3,7 @@ package io.queztl.images.tree;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.queztl.limits.SecondCase;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -287,6 +288,7 @@ class FileTreeTest {
 
     /** Whatever is wrong with an archive is an IOException, and quick. */
     @Test
+    @SecondCase
     void damagedArchives_areRefusedOrRead() throws Exception {
         byte[] good =
                 new Layer()

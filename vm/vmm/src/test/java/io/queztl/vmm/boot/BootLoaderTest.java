@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.queztl.images.archive.CpioWriter;
+import io.queztl.limits.SecondCase;
 import io.queztl.machine.cpu.ControlRegisters;
 import io.queztl.machine.cpu.CpuState;
 import io.queztl.machine.cpu.DebugState;
@@ -386,6 +387,7 @@ class BootLoaderTest {
     @EnumSource(
             value = Compression.class,
             names = {"GZIP", "XZ", "ZSTD", "LZ4_LEGACY"})
+    @SecondCase
     void bzImage_truncatedAtEveryByte_isRefused(Compression compression) {
         byte[] image = TestKernels.bzImage(compression, TestKernels.elf64());
         for (int length = 0; length < image.length; length++) {
@@ -398,6 +400,7 @@ class BootLoaderTest {
 
     @ParameterizedTest
     @EnumSource(Compression.class)
+    @SecondCase
     void payload_mutated_endsInBootExceptionOrLoads(Compression compression) {
         assertSurvives(TestKernels.bzImage(compression, TestKernels.elf64()), 0x1f1, 400);
     }

@@ -3,6 +3,7 @@ package io.queztl.vmm.snapshot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.queztl.limits.SecondCase;
 import io.queztl.linux.HostFile;
 import io.queztl.linux.Memfd;
 import io.queztl.machine.memory.GuestMemory;
@@ -139,6 +140,7 @@ class MemoryChangesTest {
     }
 
     @Test
+    @SecondCase
     void damagedFiles_areReadOrRefused() throws Exception {
         long seed = Seeds.seed("MemoryChangesTest");
         byte[] content = new byte[BYTES];

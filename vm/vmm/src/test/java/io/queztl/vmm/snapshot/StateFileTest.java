@@ -3,6 +3,7 @@ package io.queztl.vmm.snapshot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.queztl.limits.SecondCase;
 import io.queztl.machine.state.Bytes;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -136,6 +137,7 @@ class StateFileTest {
 
     /** Whoever makes such a file on purpose also makes its checksum right. */
     @Test
+    @SecondCase
     void forgedFiles_areReadOrRefusedAndDoNothingElse() throws IOException {
         long seed = Long.getLong("queztl.seed", System.nanoTime());
         Random random = new Random(seed);
