@@ -4,7 +4,9 @@ import io.queztl.api.spec.ImageReference;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.image.StoredImages;
 import io.queztl.guests.oci.BuildDisks;
+import io.queztl.guests.registry.LayerProgress;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.Map;
 
@@ -14,13 +16,20 @@ final class BaseImages {
     private final BuildDisks disks;
     private final BuildOptions options;
     private final BuildClient client;
+    private final BuildProgress progress;
     private final Map<String, BuildDisks.Disk> linked = new HashMap<>();
 
-    BaseImages(StoredImages images, BuildDisks disks, BuildOptions options, BuildClient client) {
+    BaseImages(
+            StoredImages images,
+            BuildDisks disks,
+            BuildOptions options,
+            BuildClient client,
+            BuildProgress progress) {
         this.images = images;
         this.disks = disks;
         this.options = options;
         this.client = client;
+        this.progress = progress;
     }
 
     /** An image of the store, pulled first if necessary. */
@@ -31,8 +40,17 @@ final class BaseImages {
             return existing;
         }
         ImageReference reference = ImageReference.parse(name);
-        images.store().as(client.login(reference)).pull(reference);
+        images.store(this::remark).as(client.login(reference)).pull(reference, LayerProgress.NONE);
         return images.get(reference.toString());
+    }
+
+    /** Shows a retry or a warning of a pull. */
+    private void remark(String line) {
+        try {
+            progress.output((line + "\n").getBytes(StandardCharsets.UTF_8), true);
+        } catch (IOException e) {
+            // The client has disconnected, which the build's next output reports.
+        }
     }
 
     /** The disk of an image, which stays the same throughout the build. */

@@ -79,7 +79,7 @@ public final class Build {
         this.disks = disks;
         store = containers.images().steps();
         work = new StageWork(containers, disks, options, client, progress);
-        images = new BaseImages(containers.images(), disks, options, client);
+        images = new BaseImages(containers.images(), disks, options, client, progress);
         arguments = new BuildArguments(options.arguments());
         List<StepStore.Step> cached = store.list().reversed();
         cached.forEach(step -> step.result().keys().forEach(key -> known.put(key, step)));

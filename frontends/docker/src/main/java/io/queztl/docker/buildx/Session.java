@@ -49,8 +49,10 @@ record Session(GrpcClient connection) implements BuildClient {
         try {
             login = connection.call(CREDENTIALS, new Message().add(1, host));
         } catch (GrpcException e) {
-            // Such as a missing credential helper. Most images need no login.
-            return null;
+            // Such as a credential helper's error. Most images need no login.
+            return e.status() == GrpcException.UNIMPLEMENTED
+                    ? null
+                    : RegistryLogin.failed("the client cannot get the login: " + e.getMessage());
         }
         String user = login.text(1);
         String secret = login.text(2);

@@ -89,7 +89,7 @@ public final class StoredImages {
     }
 
     /** The underlying store, reporting the progress of slow operations. */
-    ImageStore store(Consumer<String> progress) {
+    public ImageStore store(Consumer<String> progress) {
         return new ImageStore(CacheFolder.of(home), home, progress);
     }
 

@@ -1,5 +1,6 @@
 package io.queztl.guests.registry;
 
+import io.queztl.base.Secret;
 import io.queztl.base.files.Home;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -41,7 +42,7 @@ final class EnvironmentProxies extends ProxySelector implements AutoCloseable {
      */
     private record Route(
             Proxy proxy,
-            @Nullable String login,
+            @Nullable Secret login,
             @Nullable String name,
             @Nullable SocksRelay relay) {
         static final Route DIRECT = new Route(Proxy.NO_PROXY, null, null, null);
@@ -92,11 +93,14 @@ final class EnvironmentProxies extends ProxySelector implements AutoCloseable {
         if (socks) {
             SocksRelay relay = relay(text, address, user);
             return new Route(
-                    new Proxy(Proxy.Type.HTTP, relay.address()), relay.login(), shown, relay);
+                    new Proxy(Proxy.Type.HTTP, relay.address()),
+                    Secret.of(relay.login()),
+                    shown,
+                    relay);
         }
         return new Route(
                 new Proxy(Proxy.Type.HTTP, address),
-                user.isEmpty() ? null : "Basic " + encoded(user),
+                user.isEmpty() ? null : Secret.of("Basic " + encoded(user)),
                 shown,
                 null);
     }
@@ -134,7 +138,7 @@ final class EnvironmentProxies extends ProxySelector implements AutoCloseable {
      * @throws IOException if the variables name an unusable proxy
      */
     @Nullable String authorization(URI uri) throws IOException {
-        return route(uri).login();
+        return route(uri).login() instanceof Secret login ? login.reveal() : null;
     }
 
     /** Returns the address of the proxy for a URI, or null. */

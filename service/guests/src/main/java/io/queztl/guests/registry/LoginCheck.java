@@ -33,7 +33,7 @@ public final class LoginCheck {
                 new RegistryAccess(
                         image, null, "pull", home, login, RetryPolicy.DEFAULT, line -> {})) {
             HttpResponse<InputStream> response =
-                    access.send(URI.create("/v2/"), () -> 0, request -> request);
+                    access.send(URI.create("/v2/"), () -> 0, access::isOwn, request -> request);
             if (response.statusCode() / 100 == 2) {
                 RegistryClient.close(response);
                 return true;
@@ -42,8 +42,14 @@ public final class LoginCheck {
                 RegistryClient.close(response);
                 return false;
             }
-            throw access.client().refusal(response, name);
-        } catch (RegistryAccess.UnknownUserException e) {
+            if (RegistryClient.target(response, 0) instanceof URI other) {
+                RegistryClient.close(response);
+                throw new IOException(
+                        "it redirects to %s; log in to that server instead"
+                                .formatted(RegistryAccess.name(other)));
+            }
+            throw access.refusal(response);
+        } catch (Authorization.UnknownUserException e) {
             return false;
         } catch (IOException e) {
             throw new CommandException(

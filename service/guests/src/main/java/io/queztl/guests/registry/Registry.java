@@ -44,8 +44,6 @@ public final class Registry implements ImageSource, AutoCloseable {
     private static final Pattern RANGE =
             Pattern.compile("bytes ([0-9]{1,18})-[0-9]+/([0-9]{1,18}|\\*)");
 
-    private final ImageReference image;
-
     private final RegistryClient client;
     private final RegistryAccess access;
 
@@ -67,11 +65,10 @@ public final class Registry implements ImageSource, AutoCloseable {
             RetryPolicy retryPolicy,
             Consumer<String> progress)
             throws IOException {
-        this(image, new RegistryAccess(image, null, "pull", home, login, retryPolicy, progress));
+        this(new RegistryAccess(image, null, "pull", home, login, retryPolicy, progress));
     }
 
-    private Registry(ImageReference image, RegistryAccess access) {
-        this.image = image;
+    private Registry(RegistryAccess access) {
         this.access = access;
         client = access.client();
     }
@@ -100,7 +97,6 @@ public final class Registry implements ImageSource, AutoCloseable {
                             mirror.getAuthority(), image.repository(), image.tag(), image.digest());
             try (Registry registry =
                     new Registry(
-                            there,
                             new RegistryAccess(
                                     there,
                                     mirror,
@@ -306,22 +302,14 @@ public final class Registry implements ImageSource, AutoCloseable {
             return get(path, accept, 0);
         }
         if (response.statusCode() != 200 && (from == 0 || response.statusCode() != PARTIAL)) {
-            throw client.refusal(response, image.registry());
+            throw access.refusal(response);
         }
         return response;
     }
 
     private HttpResponse<InputStream> follow(String path, RegistryAccess.Request request)
             throws IOException {
-        HttpResponse<InputStream> response = access.send(access.uri(path), () -> 0, request);
-        for (int i = 0; response.statusCode() / 100 == 3; i++) {
-            RegistryClient.close(response);
-            String location = response.headers().firstValue("Location").orElse("");
-            response =
-                    access.send(
-                            RegistryClient.redirect(response.uri(), location, i), () -> 0, request);
-        }
-        return response;
+        return access.send(access.uri(path), () -> 0, request);
     }
 
     @Override

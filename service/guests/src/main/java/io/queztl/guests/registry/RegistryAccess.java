@@ -2,43 +2,34 @@ package io.queztl.guests.registry;
 
 import io.queztl.api.spec.ImageReference;
 import io.queztl.base.files.Home;
-import io.queztl.base.json.JsonObject;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
-import java.net.URLEncoder;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
-import java.nio.charset.StandardCharsets;
-import java.util.LinkedHashSet;
-import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends the requests for a repository, authenticated in the way that the registry demands. Only the
- * registry receives the credentials, and only the registry can name a token server for them.
+ * Sends the requests for a repository, and follows their redirects. Each server on the way that
+ * demands authentication gets an {@link Authorization} of its own, so no login or token of one
+ * server reaches another.
  */
 final class RegistryAccess implements AutoCloseable {
-    private static final Pattern PARAMETER = Pattern.compile("([a-z_]+)=\"([^\"]*)\"");
-    private static final int MAX_DOCUMENT_BYTES = 4 << 20;
+    /** A path of the distribution API, with its repository. */
+    private static final Pattern API = Pattern.compile(".*?/v2/(.+)/(?:manifests|blobs)/.*");
 
-    /** The token server rejected the login. */
-    static final class UnknownUserException extends IOException {
-        private static final long serialVersionUID = 1L;
-
-        UnknownUserException(String message, IOException cause) {
-            super(message, cause);
-        }
-    }
+    /** The key of the registry's own authorization. */
+    private static final String OWN = "";
 
     private final ImageReference image;
     private volatile URI base;
@@ -50,10 +41,14 @@ final class RegistryAccess implements AutoCloseable {
     private final RegistryClient client;
     private final Home home;
     private final WebSettings settings;
-    private volatile @Nullable String authorization;
-    private volatile List<String> challenges = List.of();
+    private final RetryPolicy retryPolicy;
+    private final Consumer<String> progress;
+    private final @Nullable RegistryLogin login;
+
+    /** Those of the servers that have sent a challenge, by {@link #key}. */
+    private final Map<String, Authorization> authorizations = new ConcurrentHashMap<>();
+
     private volatile @Nullable String source;
-    private @Nullable RegistryLogin login;
 
     /** Makes a request, as often as needed. */
     interface Request {
@@ -63,7 +58,7 @@ final class RegistryAccess implements AutoCloseable {
     /**
      * @param mirror the base URI of a mirror, whose name {@code image} has; null for a registry
      * @param actions the scope's actions: {@code pull} or {@code pull,push}
-     * @param login null for the user's stored login
+     * @param login for the registry itself; null for the user's stored login
      */
     RegistryAccess(
             ImageReference image,
@@ -78,6 +73,8 @@ final class RegistryAccess implements AutoCloseable {
         this.image = image;
         this.actions = actions;
         this.home = home;
+        this.retryPolicy = retryPolicy;
+        this.progress = progress;
         settings = new WebSettings(home);
         String host =
                 image.registry().equals(Registry.DOCKER_HUB)
@@ -109,35 +106,142 @@ final class RegistryAccess implements AutoCloseable {
         return URI.create("/v2/" + image.repository() + "/" + path);
     }
 
+    /** Whether a URI leads to the registry itself. */
+    boolean isOwn(URI uri) {
+        return RegistryClient.isSameServer(base, uri);
+    }
+
+    /** Whether a URI is that of a manifest, a blob or an upload in any registry. */
+    static boolean isApi(URI uri) {
+        return API.matcher(uri.getPath()).matches();
+    }
+
     /**
-     * Sends a request, and repeats it with credentials if the registry asks for them.
+     * Sends a request, and follows its redirects.
      *
      * @param uri a path in the registry, or a URL of any server
      * @param sent see {@link RegistryClient#send(HttpRequest, LongSupplier)}
      */
     HttpResponse<InputStream> send(URI uri, LongSupplier sent, Request request) throws IOException {
+        return send(uri, sent, _ -> true, request);
+    }
+
+    /** Sends a request, and returns the first redirect whose target {@code follows} rejects. */
+    HttpResponse<InputStream> send(
+            URI uri, LongSupplier sent, Predicate<URI> follows, Request request)
+            throws IOException {
+        HttpResponse<InputStream> response = sendAuthorized(uri, sent, request);
+        for (int redirects = 0; ; redirects++) {
+            URI next = RegistryClient.target(response, redirects);
+            if (next == null || !follows.test(next)) {
+                return response;
+            }
+            RegistryClient.close(response);
+            response = sendAuthorized(next, sent, request);
+        }
+    }
+
+    /** Sends a request, and repeats it with credentials if its server asks for them. */
+    private HttpResponse<InputStream> sendAuthorized(URI uri, LongSupplier sent, Request request)
+            throws IOException {
         URI other = alternative;
         HttpResponse<InputStream> response =
                 other == null ? sendOnce(base, uri, sent, request) : sendFirst(other, uri, request);
-        if (response.statusCode() == 401 && RegistryClient.isSameServer(base, response.uri())) {
+        if (response.statusCode() == 401) {
             RegistryClient.close(response);
-            challenges = response.headers().allValues("WWW-Authenticate");
-            authorization = authorize();
+            authorization(response.uri()).answer(response, source);
             response = sendOnce(base, uri, sent, request);
         }
         return response;
     }
 
+    private String key(URI uri) {
+        return isOwn(uri) ? OWN : uri.getScheme() + "://" + name(uri) + "/" + repository(uri);
+    }
+
+    /** Returns the name under which a server's login is stored. */
+    static String name(URI uri) {
+        int usual = uri.getScheme().equals("https") ? 443 : 80;
+        int port = RegistryClient.port(uri);
+        return RegistryLogin.registry(
+                uri.getHost().toLowerCase(Locale.ROOT) + (port == usual ? "" : ":" + port));
+    }
+
+    /** Another server may have the repository under another name. */
+    private String repository(URI uri) {
+        Matcher path = API.matcher(uri.getPath());
+        return path.matches() ? path.group(1) : image.repository();
+    }
+
+    private synchronized Authorization authorization(URI uri) throws IOException {
+        Authorization known = authorizations.get(key(uri));
+        if (known == null) {
+            known = isOwn(uri) ? ofRegistry() : ofAnotherServer(uri);
+            authorizations.put(key(uri), known);
+        }
+        return known;
+    }
+
+    private Authorization ofRegistry() {
+        RegistryLogin used = login;
+        if (used == null || !used.trouble().isEmpty()) {
+            RegistryLogin stored = RegistryLogin.stored(image.registry(), image.repository(), home);
+            used = used == null ? stored : used.orElse(stored);
+        }
+        Authorization.Scope scope =
+                new Authorization.Scope(image.registry(), image.repository(), actions);
+        return new Authorization(base, scope, used, client, progress);
+    }
+
+    /** The registry has chosen this URI, so the user's login for its server needs protection. */
+    private Authorization ofAnotherServer(URI uri) throws IOException {
+        String name = name(uri);
+        String repository = repository(uri);
+        if (actions.contains("push") && !("/" + repository).endsWith("/" + image.repository())) {
+            throw new IOException(
+                    "the registry redirects to another repository, %s/%s; push to that name"
+                            .formatted(name, repository.replaceAll("[^!-~]", "?")));
+        }
+        boolean allowed =
+                uri.getScheme().equals("https")
+                        || Registry.isLoopback(uri.getHost())
+                        || settings.docker().isInsecure(uri);
+        RegistryLogin used =
+                allowed ? RegistryLogin.stored(name, repository, home) : RegistryLogin.NONE;
+        // The registry's certificate authorities do not vouch for a server that receives a login.
+        RegistryClient sender =
+                used.isEmpty() ? client : new RegistryClient(settings, uri, retryPolicy, progress);
+        return new Authorization(
+                uri, new Authorization.Scope(name, repository, actions), used, sender, progress);
+    }
+
+    /** Returns the authorization that a response's request had; null if it had none. */
+    @Nullable Authorization authorizationOf(HttpResponse<?> response) {
+        return authorizations.get(key(response.uri()));
+    }
+
+    /** Like {@link RegistryClient#refusal}, but names the login that the request was sent with. */
+    IOException refusal(HttpResponse<InputStream> response) {
+        if (!(authorizationOf(response) instanceof Authorization used)) {
+            return client.refusal(response, image.registry());
+        }
+        IOException refusal = client.refusal(response, used.scope().registry());
+        return refusal instanceof NoSuchImageException
+                ? new NoSuchImageException(refusal.getMessage() + used.trouble())
+                : refusal;
+    }
+
     private HttpResponse<InputStream> sendOnce(URI to, URI uri, LongSupplier sent, Request request)
             throws IOException {
         URI whole = uri.isAbsolute() ? uri : URI.create(to + uri.toString());
-        HttpRequest.Builder builder = request.complete(client.request(whole));
-        String credentials = authorization;
-        if (credentials != null && RegistryClient.isSameServer(to, whole)) {
-            builder.header("Authorization", credentials);
+        Authorization authorization = authorizations.get(key(whole));
+        RegistryClient sender = authorization == null ? client : authorization.client();
+        HttpRequest.Builder builder = request.complete(sender.request(whole));
+        if (authorization != null) {
+            authorization.addTo(builder);
         }
         try {
-            return client.send(builder.build(), sent);
+            return sender.send(builder.build(), sent);
         } catch (WebSettings.TlsException e) {
             if (e.isPlainServer() && !uri.isAbsolute()) {
                 throw new IOException(
@@ -195,130 +299,18 @@ final class RegistryAccess implements AutoCloseable {
     void alsoPull(@Nullable String repository) throws IOException {
         if (!Objects.equals(source, repository)) {
             source = repository;
-            if (!challenges.isEmpty()) {
-                authorization = authorize();
+            for (Authorization each : authorizations.values()) {
+                each.renew(repository);
             }
-        }
-    }
-
-    private synchronized RegistryLogin login() {
-        if (login == null) {
-            login = RegistryLogin.of(image, home);
-        }
-        return login;
-    }
-
-    /**
-     * Computes the header for the current challenges (RFC 9110, 11.6.1; the distribution project's
-     * token pages).
-     */
-    private String authorize() throws IOException {
-        RegistryLogin credentials = login();
-        if (!credentials.bearer().isEmpty()) {
-            return "Bearer " + credentials.bearer();
-        }
-        String bearer = "";
-        boolean basic = false;
-        for (String challenge : challenges) {
-            basic |= challenge.toLowerCase(Locale.ROOT).startsWith("basic");
-            if (challenge.toLowerCase(Locale.ROOT).startsWith("bearer ")) {
-                bearer = challenge;
-            }
-        }
-        if (bearer.isEmpty() && basic && credentials.basic() != null) {
-            return "Basic " + credentials.basic();
-        }
-        String realm = "";
-        String service = "";
-        String scope = "repository:" + image.repository() + ":" + actions;
-        Matcher m = PARAMETER.matcher(bearer);
-        while (m.find()) {
-            switch (m.group(1)) {
-                case "realm" -> realm = m.group(2);
-                case "service" -> service = m.group(2);
-                case "scope" -> {
-                    // A read-only scope is useless for a push.
-                    if (m.group(2).contains("push") || !actions.contains("push")) {
-                        scope = m.group(2);
-                    }
-                }
-                default -> {
-                    // Irrelevant for the token.
-                }
-            }
-        }
-        if (realm.isEmpty()) {
-            throw new IOException(
-                    ("the registry requires a login; run 'docker login %s', whose credentials"
-                                    + " Queztl reads%s")
-                            .formatted(image.registry(), trouble(credentials)));
-        }
-        Set<String> scopes = new LinkedHashSet<>(List.of(scope.split(" ")));
-        if (source != null) {
-            scopes.add("repository:" + source + ":pull");
-        }
-        // A GET repeats the parameter; OAuth's form has one list with spaces.
-        String separator = credentials.identityToken().isEmpty() ? "&scope=" : "+";
-        String all =
-                scopes.stream().map(RegistryAccess::encoded).collect(Collectors.joining(separator));
-        return token(realm, "service=" + encoded(service) + "&scope=" + all, credentials);
-    }
-
-    private static String trouble(RegistryLogin credentials) {
-        return credentials.trouble().isEmpty() ? "" : " (" + credentials.trouble() + ")";
-    }
-
-    private static String encoded(String text) {
-        return URLEncoder.encode(text, StandardCharsets.UTF_8);
-    }
-
-    private String token(String realm, String query, RegistryLogin credentials) throws IOException {
-        HttpRequest.Builder request;
-        if (credentials.identityToken().isEmpty()) {
-            String all = realm + (realm.indexOf('?') < 0 ? "?" : "&") + query;
-            request = client.request(RegistryClient.redirect(base, all, 0));
-            if (credentials.basic() != null) {
-                request.header("Authorization", "Basic " + credentials.basic());
-            }
-        } else {
-            // OAuth 2 (RFC 6749, 6): the identity token is a refresh token.
-            String form =
-                    query
-                            + "&client_id=queztl&grant_type=refresh_token&refresh_token="
-                            + encoded(credentials.identityToken());
-            request =
-                    client.request(RegistryClient.redirect(base, realm, 0))
-                            .header("Content-Type", "application/x-www-form-urlencoded")
-                            .POST(HttpRequest.BodyPublishers.ofString(form));
-        }
-        HttpResponse<InputStream> response =
-                client.send(request.header("Accept", "application/json").build());
-        if (response.statusCode() != 200) {
-            boolean unknown = response.statusCode() == 401 || response.statusCode() == 403;
-            IOException refusal = client.refusal(response, image.registry());
-            if (unknown) {
-                throw new UnknownUserException(
-                        refusal.getMessage() + trouble(credentials), refusal);
-            }
-            throw credentials.trouble().isEmpty() || refusal instanceof TransientException
-                    ? refusal
-                    : new IOException(refusal.getMessage() + trouble(credentials), refusal);
-        }
-        try (InputStream in = client.body(response)) {
-            JsonObject json = JsonObject.parseDocument(in.readNBytes(MAX_DOCUMENT_BYTES));
-            String token = json.text("token");
-            if (token.isEmpty()) {
-                token = json.text("access_token");
-            }
-            if (!token.matches("[!-~]+")) {
-                throw new IOException("the registry returned no token");
-            }
-            return "Bearer " + token;
         }
     }
 
     @Override
     public void close() {
+        authorizations.values().stream()
+                .map(Authorization::client)
+                .filter(each -> !each.equals(client))
+                .forEach(each -> each.close());
         client.close();
     }
 }

@@ -188,6 +188,27 @@ final class RegistryClient implements AutoCloseable {
         throw new IOException("the registry redirected to an unsafe or invalid URL, or too often");
     }
 
+    /**
+     * Returns where a response sends its request; null if it is no redirect. Closes it on failure.
+     *
+     * @param count the number of earlier redirects
+     */
+    static @Nullable URI target(HttpResponse<InputStream> response, int count) throws IOException {
+        String location = response.headers().firstValue("Location").orElse(null);
+        // Status 303 names a result to read, not a place to repeat a write.
+        boolean repeatable =
+                response.statusCode() != 303 || response.request().method().matches("GET|HEAD");
+        if (response.statusCode() / 100 != 3 || location == null || !repeatable) {
+            return null;
+        }
+        try {
+            return redirect(response.uri(), location, count);
+        } catch (IOException e) {
+            close(response);
+            throw e;
+        }
+    }
+
     /** Starts a request with the common headers. */
     HttpRequest.Builder request(URI uri) throws IOException {
         HttpRequest.Builder request = HttpRequest.newBuilder(uri).header("User-Agent", "queztl");

@@ -1,66 +1,82 @@
 package io.queztl.guests.registry;
 
-import io.queztl.api.spec.ImageReference;
+import io.queztl.base.Secret;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.JsonObject;
-import io.queztl.base.process.HostProgram;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Registry credentials, as stored by {@code docker login}, {@code podman login} and similar tools
  * in {@code config.json} or {@code auth.json}, or in a credential helper that those files name
  * (containers-auth.json(5)).
  *
- * @param basic user name and password, encoded for a header; null if there are none
+ * @param basic user name and password, encoded for a header; empty if there are none
  * @param identityToken a refresh token that replaces the password; empty if there is none
  * @param bearer a token that is sent unchanged; empty if there is none
- * @param trouble why an existing login is unusable; empty if nothing is wrong
+ * @param trouble why a login that takes precedence is unusable; empty if nothing is wrong
  */
-public record RegistryLogin(
-        @Nullable String basic, String identityToken, String bearer, String trouble) {
-    private static final RegistryLogin NONE = new RegistryLogin(null, "", "", "");
-    private static final String DOCKER_HUB = "docker.io";
-    private static final String DOCKER_HUB_KEY = "https://index.docker.io/v1/";
-    private static final int HELPER_SECONDS = 60;
-    private static final int MAX_HELPER_BYTES = 1 << 20;
+public record RegistryLogin(Secret basic, Secret identityToken, Secret bearer, String trouble) {
+    private static final Secret EMPTY = Secret.of("");
+    static final RegistryLogin NONE = new RegistryLogin(EMPTY, EMPTY, EMPTY, "");
 
-    /** The user name by which helpers mark the password as an identity token. */
-    private static final String TOKEN_USER = "<token>";
+    private static final int MAX_TROUBLE = 600;
 
-    /** The login for a repository, from the first file that has one. */
-    static RegistryLogin of(ImageReference image, Home home) {
-        String trouble = "";
+    /** The user's login for a repository, from the first file that has one. */
+    static RegistryLogin stored(String registry, String repository, Home home) {
+        RegistryLogin login = NONE;
         for (Path file : files(home)) {
-            if (!Files.isReadable(file)) {
-                continue;
-            }
-            try {
-                JsonObject all = JsonObject.parseDocument(Files.readAllBytes(file));
-                RegistryLogin login = find(all, image, home);
-                if (login.trouble.isEmpty() && !login.equals(NONE)) {
-                    return login;
+            if (login.isEmpty() && Files.isReadable(file)) {
+                try {
+                    JsonObject all = JsonObject.parseDocument(Files.readAllBytes(file));
+                    login = login.orElse(find(all, registry, repository, home));
+                } catch (IOException e) {
+                    login = login.orElse(failed("cannot read the logins in " + file));
                 }
-                trouble = trouble.isEmpty() ? login.trouble : trouble;
-            } catch (IOException e) {
-                trouble = "cannot read the logins in " + file;
             }
         }
-        return new RegistryLogin(null, "", "", trouble);
+        return login;
     }
 
     /** Creates a login from explicit credentials. */
     public static RegistryLogin of(String user, String password, String identityToken) {
+        Secret basic = user.isEmpty() ? EMPTY : Secret.of(encoded(user, password));
+        return new RegistryLogin(basic, Secret.of(identityToken), EMPTY, "");
+    }
+
+    static RegistryLogin ofPassword(String user, String password) {
+        return new RegistryLogin(Secret.of(encoded(user, password)), EMPTY, EMPTY, "");
+    }
+
+    /**
+     * Stands for a login that could not be obtained. The user's stored login is used instead.
+     *
+     * @param trouble a clause, which may quote another program; it becomes one short line
+     */
+    public static RegistryLogin failed(String trouble) {
+        String line = trouble.strip().replaceAll("\\s+", " ").replaceAll("[^ -~]", "?");
         return new RegistryLogin(
-                user.isEmpty() ? null : encoded(user, password), identityToken, "", "");
+                EMPTY,
+                EMPTY,
+                EMPTY,
+                line.length() > MAX_TROUBLE ? line.substring(0, MAX_TROUBLE) + " ..." : line);
+    }
+
+    /** Whether it has no credentials. */
+    boolean isEmpty() {
+        return basic.isEmpty() && identityToken.isEmpty() && bearer.isEmpty();
+    }
+
+    /** Returns the next choice in place of this empty login, with the first trouble of the two. */
+    RegistryLogin orElse(RegistryLogin next) {
+        return trouble.isEmpty()
+                ? next
+                : new RegistryLogin(next.basic, next.identityToken, next.bearer, trouble);
     }
 
     private static List<Path> files(Home home) {
@@ -95,36 +111,36 @@ public record RegistryLogin(
         }
     }
 
-    private static RegistryLogin find(JsonObject all, ImageReference image, Home home) {
+    private static RegistryLogin find(
+            JsonObject all, String registry, String repository, Home home) {
         String helper = "";
         for (String key : all.object("credHelpers").names()) {
-            if (registry(key).equals(image.registry())) {
+            if (registry(key).equals(registry)) {
                 helper = all.object("credHelpers").text(key);
             }
         }
         if (helper.isEmpty()) {
             helper = all.text("credsStore");
         }
-        String trouble = "";
-        if (!helper.isEmpty()) {
-            RegistryLogin login = ask(helper, image.registry(), home);
-            if (!login.equals(NONE) && login.trouble.isEmpty()) {
-                return login;
-            }
-            trouble = login.trouble;
+        RegistryLogin asked =
+                helper.isEmpty()
+                        ? NONE
+                        : new CredentialHelper(helper, home, CredentialHelper.LIMIT).get(registry);
+        if (!asked.isEmpty()) {
+            return asked;
         }
         // Podman also has logins for paths within a registry; the most specific one wins.
-        String place = image.registry() + "/" + image.repository();
+        String place = registry + "/" + repository;
         while (true) {
             for (String key : all.object("auths").names()) {
-                RegistryLogin login = stored(all.object("auths").object(key));
-                if (registry(key).equals(place) && !login.equals(NONE)) {
-                    return login;
+                RegistryLogin login = entry(all.object("auths").object(key));
+                if (registry(key).equals(place) && !login.isEmpty()) {
+                    return asked.orElse(login);
                 }
             }
             int slash = place.lastIndexOf('/');
             if (slash < 0) {
-                return new RegistryLogin(null, "", "", trouble);
+                return asked;
             }
             place = place.substring(0, slash);
         }
@@ -135,11 +151,11 @@ public record RegistryLogin(
         String name = key.replaceFirst("^https?://", "").replaceFirst("/+$", "");
         name = name.replaceFirst("/v[12]$", "");
         return name.equals("index.docker.io") || name.equals("registry-1.docker.io")
-                ? DOCKER_HUB
+                ? Registry.DOCKER_HUB
                 : name;
     }
 
-    private static RegistryLogin stored(JsonObject entry) {
+    private static RegistryLogin entry(JsonObject entry) {
         String basic = entry.text("auth");
         if (basic.isEmpty() && !entry.text("username").isEmpty()) {
             basic = encoded(entry.text("username"), entry.text("password"));
@@ -147,9 +163,9 @@ public record RegistryLogin(
         try {
             boolean whole = Base64.getDecoder().decode(basic).length > 0;
             return new RegistryLogin(
-                    whole ? basic : null,
-                    entry.text("identitytoken"),
-                    entry.text("registrytoken"),
+                    whole ? Secret.of(basic) : EMPTY,
+                    Secret.of(entry.text("identitytoken")),
+                    Secret.of(entry.text("registrytoken")),
                     "");
         } catch (IllegalArgumentException e) {
             return NONE;
@@ -159,78 +175,5 @@ public record RegistryLogin(
     private static String encoded(String user, String password) {
         String whole = user + ":" + password;
         return Base64.getEncoder().encodeToString(whole.getBytes(StandardCharsets.UTF_8));
-    }
-
-    /** Runs {@code docker-credential-NAME get}, which reads a registry's name and prints JSON. */
-    private static RegistryLogin ask(String helper, String registry, Home home) {
-        Path program = program("docker-credential-" + helper, home);
-        if (program == null) {
-            return trouble(helper, "is not installed");
-        }
-        try {
-            ProcessBuilder builder = HostProgram.builder(List.of(program.toString(), "get"), home);
-            Process process = builder.redirectError(ProcessBuilder.Redirect.DISCARD).start();
-            try (OutputStream in = process.getOutputStream()) {
-                String key = registry.equals(DOCKER_HUB) ? DOCKER_HUB_KEY : registry;
-                in.write(key.getBytes(StandardCharsets.UTF_8));
-            } catch (IOException e) {
-                // It has already exited; its output still counts.
-            }
-            Thread limit =
-                    Thread.ofVirtual()
-                            .start(() -> {
-                                try {
-                                    if (!process.waitFor(HELPER_SECONDS, TimeUnit.SECONDS)) {
-                                        process.destroyForcibly();
-                                    }
-                                } catch (InterruptedException e) {
-                                    Thread.currentThread().interrupt();
-                                }
-                            });
-            byte[] printed = process.getInputStream().readNBytes(MAX_HELPER_BYTES);
-            process.getInputStream().close();
-            int status = process.waitFor();
-            limit.interrupt();
-            if (status != 0) {
-                // Usually the helper has no login for this registry; each words that differently.
-                return NONE;
-            }
-            JsonObject answer = JsonObject.parseDocument(printed);
-            String user = answer.text("Username");
-            String secret = answer.text("Secret");
-            if (secret.isEmpty()) {
-                return NONE;
-            }
-            return user.equals(TOKEN_USER)
-                    ? new RegistryLogin(null, secret, "", "")
-                    : new RegistryLogin(encoded(user, secret), "", "", "");
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            return trouble(helper, "was interrupted");
-        } catch (IOException e) {
-            return trouble(helper, "returned no login");
-        }
-    }
-
-    private static RegistryLogin trouble(String helper, String what) {
-        return new RegistryLogin(
-                null,
-                "",
-                "",
-                "the login is stored in docker-credential-%s, which %s"
-                        .formatted(helper.replaceAll("[^ -~]", "?"), what));
-    }
-
-    private static @Nullable Path program(String name, Home home) {
-        if (!name.matches("[A-Za-z0-9._-]+")) {
-            return null;
-        }
-        for (String folder : home.environment().getOrDefault("PATH", "").split(":")) {
-            Path file = Path.of(folder, name);
-            if (folder.startsWith("/") && Files.isExecutable(file) && Files.isRegularFile(file)) {
-                return file;
-            }
-        }
-        return null;
     }
 }

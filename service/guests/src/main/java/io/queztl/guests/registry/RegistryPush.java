@@ -19,6 +19,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -72,10 +73,17 @@ public final class RegistryPush implements AutoCloseable {
 
     private HttpResponse<InputStream> send(
             URI uri, LongSupplier sent, RegistryAccess.Request request) throws IOException {
+        return send(uri, sent, _ -> true, request);
+    }
+
+    private HttpResponse<InputStream> send(
+            URI uri, LongSupplier sent, Predicate<URI> follows, RegistryAccess.Request request)
+            throws IOException {
         try {
-            return access.send(uri, sent, request);
-        } catch (RegistryAccess.UnknownUserException e) {
-            throw new IOException(loginRequired(), e);
+            return access.send(uri, sent, follows, request);
+        } catch (Authorization.UnknownUserException e) {
+            throw new IOException(
+                    loginRequired(e.refused().scope().registry()) + e.refused().trouble(), e);
         }
     }
 
@@ -83,7 +91,9 @@ public final class RegistryPush implements AutoCloseable {
     public boolean has(String digest) throws IOException {
         URI uri = access.uri("blobs/" + digest);
         return client.withRetries(onProgress -> {
-            HttpResponse<InputStream> response = send(uri, () -> 0, request -> request.HEAD());
+            // A redirect to storage means yes; another registry has to be asked.
+            HttpResponse<InputStream> response =
+                    send(uri, () -> 0, RegistryAccess::isApi, request -> request.HEAD());
             RegistryClient.close(response);
             int status = response.statusCode();
             if (status != 404 && status >= 400) {
@@ -315,17 +325,20 @@ public final class RegistryPush implements AutoCloseable {
         return URLEncoder.encode(text, StandardCharsets.UTF_8);
     }
 
-    private String loginRequired() {
+    private String loginRequired(String registry) {
         return "the registry requires a login with write access to %s; run 'docker login %s'"
-                .formatted(image.repository(), image.registry());
+                .formatted(image.repository(), registry);
     }
 
     /** Converts an error response during a push to an exception for the user. */
     private IOException refusal(HttpResponse<InputStream> response) {
-        String login = "'docker login %s'".formatted(image.registry());
+        Authorization used = access.authorizationOf(response);
+        String registry = used == null ? image.registry() : used.scope().registry();
+        String trouble = used == null ? "" : used.trouble();
+        String login = "'docker login %s'".formatted(registry);
         String text =
                 switch (response.statusCode()) {
-                    case 401 -> loginRequired();
+                    case 401 -> loginRequired(registry);
                     case 403 ->
                             ("the registry denied write access to %s; ask its owner, or log in as"
                                             + " another user with %s")
@@ -340,13 +353,13 @@ public final class RegistryPush implements AutoCloseable {
                     default -> "";
                 };
         if (text.isEmpty()) {
-            return client.refusal(response, image.registry());
+            return access.refusal(response);
         }
         String serverMessage = client.serverMessage(response);
         return new IOException(
                 serverMessage.isEmpty()
-                        ? text
-                        : text + " (registry message: " + serverMessage + ")");
+                        ? text + trouble
+                        : text + " (registry message: " + serverMessage + ")" + trouble);
     }
 
     @Override

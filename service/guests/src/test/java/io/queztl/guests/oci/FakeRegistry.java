@@ -23,13 +23,14 @@ import java.util.concurrent.ConcurrentHashMap;
  * proxy, it refuses to be one.
  */
 public final class FakeRegistry implements AutoCloseable {
-    private static final String TOKEN = "Bearer good-token";
-
     /** Bodies by path behind {@code /v2/}. */
     public final Map<String, byte[]> bodies = new ConcurrentHashMap<>();
 
     /** Where paths are redirected to. */
     public final Map<String, String> redirects = new ConcurrentHashMap<>();
+
+    /** The URL that replaces {@code /v2/} in redirects of all paths; empty for none. */
+    volatile String movedTo = "";
 
     /** What goes wrong the next times that a path is asked for, one each time. */
     public final Map<String, List<Fault>> faults = new ConcurrentHashMap<>();
@@ -89,6 +90,11 @@ public final class FakeRegistry implements AutoCloseable {
         return "127.0.0.1:" + socket.getLocalPort();
     }
 
+    /** The token that only this server issues and accepts. */
+    String token() {
+        return "good-token-" + socket.getLocalPort() + "-";
+    }
+
     private void serve() {
         while (!socket.isClosed()) {
             try {
@@ -146,15 +152,23 @@ public final class FakeRegistry implements AutoCloseable {
             boolean known = !request.header("proxy-authorization").isEmpty();
             String status = known ? "403 Forbidden" : "407 Who?";
             send(out, status, "Proxy-Authenticate: Basic realm=\"p\"\r\n", new byte[0]);
+        } else if (path.startsWith("/token") && redirects.containsKey("/token")) {
+            send(out, "307 Moved", "Location: " + redirects.get("/token") + "\r\n", new byte[0]);
         } else if (path.startsWith("/token")) {
-            send(out, "200 OK", "", "{\"token\": \"good-token\"}".getBytes(StandardCharsets.UTF_8));
-        } else if (tokens && path.startsWith("/v2/") && !credentials.equals(TOKEN)) {
+            send(
+                    out,
+                    "200 OK",
+                    "",
+                    "{\"token\": \"%s\"}".formatted(token()).getBytes(StandardCharsets.UTF_8));
+        } else if (tokens && path.startsWith("/v2/") && !credentials.equals("Bearer " + token())) {
             String challenge =
                     "WWW-Authenticate: Bearer realm=\"http://%s/token\",service=\"s\",scope=\"x:y\"\r\n"
                             .formatted(host());
             send(out, "401 Unauthorized", challenge, new byte[0]);
         } else if (!left.isEmpty()) {
             fail(left.removeFirst(), request, body == null ? new byte[0] : body, out);
+        } else if (!movedTo.isEmpty()) {
+            send(out, "308 Moved", "Location: " + movedTo + name + "\r\n", new byte[0]);
         } else if (redirects.containsKey(name)) {
             send(out, "307 Temporary", "Location: " + redirects.get(name) + "\r\n", new byte[0]);
         } else if (body == null) {

@@ -153,7 +153,7 @@ class ImageStoreTest {
             assertThat(store.pull(images.name()).disk()).isRegularFile();
             assertThat(registry.requests)
                     .contains("/token?service=s&scope=x%3Ay ")
-                    .anyMatch(r -> r.endsWith(" Bearer good-token"));
+                    .anyMatch(r -> r.endsWith(" Bearer " + registry.token()));
             assertThat(other.requests).hasSize(2).allMatch(r -> r.endsWith(" "));
         }
     }

@@ -5,19 +5,15 @@ import static io.queztl.guests.oci.FakeImages.tar;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.ImageReference;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
-import io.queztl.guests.oci.FakeRegistry.Fault;
 import io.queztl.guests.registry.RegistryLogin;
-import io.queztl.guests.registry.RegistryPush;
 import io.queztl.guests.registry.RetryPolicy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
@@ -66,12 +62,6 @@ class RegistrySettingsTest {
                         .formatted(other.host(), members));
     }
 
-    private Fault challenge() {
-        return Fault.status(
-                "401 Who?\nWWW-Authenticate: Bearer realm=\"http://%s/token\""
-                        .formatted(other.host()));
-    }
-
     @Test
     void redirectsWithinAnotherServer_carryNoCredentials() {
         for (String name : registry.bodies.keySet()) {
@@ -83,25 +73,6 @@ class RegistrySettingsTest {
         assertThat(other.details)
                 .hasSize(6)
                 .allMatch(each -> each.header("authorization").isEmpty());
-    }
-
-    @Test
-    void challengeOfAnotherServer_isNotAnswered() throws IOException {
-        registry.redirects.put("app/manifests/1", "http://%s/v2/moved".formatted(other.host()));
-        other.faults.put("moved", new ArrayList<>(List.of(challenge())));
-        assertThatThrownBy(() -> store.pull(images.name()))
-                .hasMessageContaining("requires a login");
-
-        Fault moved =
-                Fault.status("202 Accepted\nLocation: http://%s/v2/upload".formatted(other.host()));
-        registry.faults.put("app/blobs/uploads/", new ArrayList<>(List.of(moved)));
-        other.faults.put("upload", new ArrayList<>(List.of(challenge())));
-        Path blob = Files.write(folder.resolve("blob"), new byte[1]);
-        try (RegistryPush push = new RegistryPush(images.name(), home, LOGIN, PATIENCE, _ -> {})) {
-            assertThatThrownBy(() -> push.upload(Digest.of(new byte[1]), blob, 1, _ -> {}))
-                    .hasMessageContaining("requires a login");
-        }
-        assertThat(other.requests).containsExactly("/v2/moved ", "/v2/upload ");
     }
 
     @Test

@@ -16,9 +16,12 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import java.util.Base64;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -37,7 +40,8 @@ class RegistryLoginTest {
 
     private RegistryLogin login(String image) {
         environment.putIfAbsent("HOME", folder.toString());
-        return RegistryLogin.of(ImageReference.parse(image), new Home(environment));
+        ImageReference name = ImageReference.parse(image);
+        return RegistryLogin.stored(name.registry(), name.repository(), new Home(environment));
     }
 
     private void write(String file, String text) throws IOException {
@@ -65,18 +69,18 @@ class RegistryLoginTest {
     })
     void loginsAreFoundByAnyOfTheirNames(String key, String image) throws Exception {
         write(".docker/config.json", auths(key, ME));
-        assertThat(login(image).basic()).isEqualTo(ME);
-        assertThat(login("somewhere.example/else/b").basic()).isNull();
+        assertThat(login(image).basic().reveal()).isEqualTo(ME);
+        assertThat(login("somewhere.example/else/b").isEmpty()).isTrue();
     }
 
     @Test
     void filesOfPodman_areRead_theNamedOneAlone() throws Exception {
         write("run/containers/auth.json", auths("r.example", ME));
         environment.put("XDG_RUNTIME_DIR", folder.resolve("run").toString());
-        assertThat(login("r.example/a").basic()).isEqualTo(ME);
+        assertThat(login("r.example/a").basic().reveal()).isEqualTo(ME);
         write("own.json", auths("r.example", encoded("other:one")));
         environment.put("REGISTRY_AUTH_FILE", folder.resolve("own.json").toString());
-        assertThat(login("r.example/a").basic()).isEqualTo(encoded("other:one"));
+        assertThat(login("r.example/a").basic().reveal()).isEqualTo(encoded("other:one"));
         write("own.json", "{{");
         assertThat(login("r.example/a").trouble())
                 .contains("cannot read the logins in", "own.json");
@@ -95,7 +99,7 @@ class RegistryLoginTest {
         String answer = "printf '{\"Username\":\"%s\",\"Secret\":\"%s-'; cat; printf '\"}'\n";
         helper("all", "[ \"$1\" = get ] || exit 9\n" + answer.formatted("me", "for"));
         helper("one", answer.formatted("<token>", "id"));
-        helper("none", "echo credentials not found; exit 1\n");
+        helper("none", "echo credentials not found in native keychain; exit 1\n");
         write(
                 ".docker/config.json",
                 """
@@ -104,14 +108,77 @@ class RegistryLoginTest {
                 "auths":{"n.example":{"auth":"%s"},"r.example":{}}}\
                 """
                         .formatted(ME));
-        assertThat(login("other.example/a").basic()).isEqualTo(encoded("me:for-other.example"));
-        assertThat(login("alpine").basic())
+        assertThat(login("other.example/a").basic().reveal())
+                .isEqualTo(encoded("me:for-other.example"));
+        assertThat(login("alpine").basic().reveal())
                 .isEqualTo(encoded("me:for-https://index.docker.io/v1/"));
-        assertThat(login("r.example/a").identityToken()).isEqualTo("id-r.example");
-        assertThat(login("n.example/a").basic()).isEqualTo(ME);
+        assertThat(login("r.example/a").identityToken().reveal()).isEqualTo("id-r.example");
+        assertThat(login("n.example/a").basic().reveal()).isEqualTo(ME);
+        assertThat(login("n.example/a").trouble()).isEmpty();
+        assertThat(login("r.example/a") + " " + login("n.example/a")).doesNotContain("id-r", ME);
         assertThat(login("g.example/a").trouble())
                 .isEqualTo("the login is stored in docker-credential-gone, which is not installed");
         assertThat(login("x.example/a").trouble()).endsWith("is not installed");
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+                    echo session expired; exit 1 | failed with status 1: session expired
+                    printf 'a\\033b\\nc' >&2; exit 3 | failed with status 3: a?b c
+                    echo '{"Secret":"hunter2"}'; exit 1 | failed with status 1
+                    echo hunter2; echo locked >&2 | printed no login in JSON: locked
+                    echo '["hunter2"]' | printed no login in JSON
+                    exit 0 | printed no login in JSON
+                    exec yes hunter | hunter hunter
+                    """)
+    void failingHelper_isQuoted_withoutItsSecret(String script, String trouble) throws Exception {
+        helper("bad", script + "\n");
+        write(".docker/config.json", "{\"credsStore\":\"bad\"}");
+        assertThat(login("r.example/a").trouble())
+                .contains("docker-credential-bad", trouble)
+                .doesNotContain("hunter2")
+                .hasSizeLessThan(700);
+    }
+
+    @Test
+    void hangingHelper_isEnded() throws Exception {
+        helper("slow", "sleep 600\necho late\n");
+        RegistryLogin login =
+                new CredentialHelper("slow", new Home(environment), Duration.ofSeconds(1)).get("r");
+        assertThat(login.trouble()).endsWith("which did not answer in 1 s");
+    }
+
+    @Test
+    void failingHelper_isAWarningForAPublicImage_andPartOfAnyRefusal() throws Exception {
+        helper("bad", "echo session expired; exit 1\n");
+        write(".docker/config.json", "{\"credsStore\":\"bad\"}");
+        environment.put("HOME", folder.toString());
+        Home home = new Home(environment);
+        try (FakeRegistry registry = new FakeRegistry(true)) {
+            FakeImages images = new FakeImages(registry);
+            images.publish("", GZIP, tar("x", "y"));
+            List<String> lines = new CopyOnWriteArrayList<>();
+            ImageStore store = new ImageStore(new CacheFolder(folder), home, lines::add);
+            assertThat(store.pull(images.name()).disk()).isRegularFile();
+            assertThat(lines)
+                    .filteredOn(line -> line.contains("session expired"))
+                    .singleElement()
+                    .asString()
+                    .startsWith("warning: using " + registry.host() + " anonymously");
+
+            ImageReference hidden = ImageReference.parse(registry.host() + "/private:1");
+            assertThatThrownBy(() -> store.pull(hidden)).hasMessageContaining("session expired");
+            assertThatThrownBy(() -> store.as(RegistryLogin.failed("no agent")).pull(hidden))
+                    .hasMessageContaining("no agent");
+            try (RegistryPush push =
+                    new RegistryPush(hidden, home, null, RetryPolicy.DEFAULT, _ -> {})) {
+                assertThatThrownBy(() -> push.manifest("1", "a/b", new byte[1]))
+                        .hasMessageContaining("session expired");
+            }
+        }
     }
 
     @Test
