@@ -9,7 +9,7 @@ export PATH=$PATH:/usr/sbin:/sbin
 name=localhost/queztl
 user=10001
 # The launcher needs the shell and the GNU tools; BusyBox adds wget, tar, ps and others.
-programs=(dash coreutils findutils grep sed libc-bin busybox-static tini gpgv)
+programs=(dash coreutils findutils grep sed libc-bin busybox-static tini)
 libraries=(libc6 zlib1g librbd1)
 
 out=$PWD/target/image

@@ -78,7 +78,7 @@ Maintainer: ${QUEZTL_MAINTAINER:-the Queztl authors}
 ${QUEZTL_PROJECT_URL:+Homepage: $QUEZTL_PROJECT_URL}
 Installed-Size: $(du -sk "$root/usr" | cut -f 1)
 Depends: libc6, zlib1g
-Recommends: uidmap, gpgv
+Recommends: uidmap
 Section: admin
 Priority: optional
 Description: runs Linux VMs without KVM and without root

@@ -27,16 +27,14 @@ final class DistroDownload {
     /**
      * @param work a folder for temporary files
      */
-    DistroDownload(Distro distro, Home home, WebDownload web, Path work) throws IOException {
+    DistroDownload(Distro distro, Home home, WebDownload web, Path work) {
         this.distro = distro;
         this.web = web;
         this.work = work;
         url = distro.url(home);
         Distro.Signing signing = distro.publisher().signing();
         signatures =
-                signing == null
-                        ? null
-                        : new SignatureCheck(distro.publisher(), signing, home, web, work);
+                signing == null ? null : new SignatureCheck(distro.publisher(), signing, home, web);
     }
 
     /** Returns the published checksum of the image, as a {@link Digest}. */

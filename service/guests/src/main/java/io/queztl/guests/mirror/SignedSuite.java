@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.queztl.api.spec.Digest;
 import io.queztl.base.files.Home;
 import io.queztl.guests.Resource;
+import io.queztl.guests.openpgp.Keyring;
 import io.queztl.guests.registry.WebDownload;
 import io.queztl.linux.Reasons;
 import java.io.BufferedInputStream;

@@ -1,10 +1,9 @@
 package io.queztl.guests.stock;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
-import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.api.spec.Digest;
-import io.queztl.testkit.Prerequisites;
+import io.queztl.guests.openpgp.GnuPg;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -15,32 +14,24 @@ import java.net.Socket;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 import org.tukaani.xz.LZMA2Options;
 import org.tukaani.xz.XZOutputStream;
 
 /** A Debian mirror on loopback, whose suites GnuPG signs. */
 final class SignedMirror {
     private final Path root;
-    private final Path gnupg;
+    private final GnuPg gpg;
     private final ServerSocket server;
     private final Map<String, String> indexes = new HashMap<>();
 
     /** Starts the server, and generates the keys {@code rsa}, {@code ed25519} and {@code weak}. */
     SignedMirror(Path folder) throws Exception {
-        for (String tool : List.of("gpg", "gpg-agent")) {
-            Prerequisites.require(Files.exists(Path.of("/usr/bin", tool)), "there is no " + tool);
-        }
+        gpg = new GnuPg(folder);
         root = Files.createDirectory(folder.resolve("mirror"));
-        gnupg =
-                Files.createDirectory(
-                        folder.resolve("gnupg"),
-                        PosixFilePermissions.asFileAttribute(
-                                PosixFilePermissions.fromString("rwx------")));
         server = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
         Thread.ofPlatform().daemon().name("signed-mirror").start(this::serve);
         generate("rsa", "rsa2048");
@@ -79,20 +70,13 @@ final class SignedMirror {
 
     /** Generates a key, and exports it. */
     void generate(String name, String algorithm) throws Exception {
-        gpg(
-                "--passphrase",
-                "",
-                "--quick-generate-key",
-                "<" + name + "@test>",
-                algorithm,
-                "sign",
-                "never");
+        gpg.run("--quick-generate-key", "<" + name + "@test>", algorithm, "sign", "never");
         export(name);
     }
 
     private void export(String name) throws Exception {
-        gpg("--output", key(name + ".gpg").toString(), "--export", "<" + name + "@test>");
-        gpg(
+        gpg.run("--output", key(name + ".gpg").toString(), "--export", "<" + name + "@test>");
+        gpg.run(
                 "--armor",
                 "--output",
                 key(name + ".asc").toString(),
@@ -102,32 +86,8 @@ final class SignedMirror {
 
     /** Imports the revocation that GnuPG has made with a key, and exports the key again. */
     void revoke(String name) throws Exception {
-        String fingerprint =
-                gpg("--with-colons", "--fingerprint", "<" + name + "@test>")
-                        .replaceFirst("(?s).*?fpr:+(\\w+).*", "$1");
-        Path file = gnupg.resolve("openpgp-revocs.d/" + fingerprint + ".rev");
-        Files.writeString(file, Files.readString(file).replace(":-----BEGIN", "-----BEGIN"));
-        gpg("--import", file.toString());
+        gpg.revoke("<" + name + "@test>");
         export(name);
-    }
-
-    private String gpg(String... arguments) throws Exception {
-        ProcessBuilder gpg =
-                new ProcessBuilder("gpg", "--homedir", gnupg.toString(), "--batch", "--yes");
-        gpg.command().addAll(List.of(arguments));
-        return run(gpg);
-    }
-
-    private String run(ProcessBuilder command) throws Exception {
-        Path log = gnupg.resolveSibling("gpg.log");
-        Process process = command.redirectErrorStream(true).redirectOutput(log.toFile()).start();
-        try {
-            assertThat(process.waitFor(1, TimeUnit.MINUTES)).isTrue();
-            assertThat(process.exitValue()).as(Files.readString(log)).isZero();
-            return Files.readString(log);
-        } finally {
-            process.destroyForcibly();
-        }
     }
 
     String url() {
@@ -140,7 +100,7 @@ final class SignedMirror {
 
     /** An exported key: {@code NAME.gpg} or {@code NAME.asc}. */
     Path key(String file) {
-        return gnupg.resolveSibling(file);
+        return root.resolveSibling(file);
     }
 
     /**
@@ -151,10 +111,18 @@ final class SignedMirror {
      */
     void add(String suite, String name, String version, String fields, Map<String, String> files)
             throws IOException {
-        String path = "pool/%s/%s.deb".formatted(suite, name);
-        Files.createDirectories(file("pool/" + suite));
         Map<String, byte[]> contents = new HashMap<>();
         files.forEach((file, text) -> contents.put(file, text.getBytes(US_ASCII)));
+        addBinary(suite, name, version, fields, contents);
+    }
+
+    /** Like {@link #add}, for files that are not text. */
+    void addBinary(
+            String suite, String name, String version, String fields, Map<String, byte[]> files)
+            throws IOException {
+        String path = "pool/%s/%s.deb".formatted(suite, name);
+        Files.createDirectories(file("pool/" + suite));
+        Map<String, byte[]> contents = new HashMap<>(files);
         contents.put("usr/share/doc/" + name + "/copyright", name.getBytes(US_ASCII));
         Path deb = DebFile.write(file(path), "", contents);
         String entry =
@@ -191,23 +159,14 @@ final class SignedMirror {
                                 sum(index),
                                 Files.size(index),
                                 folder.relativize(index)));
-        ProcessBuilder gpg =
-                new ProcessBuilder("gpg", "--homedir", gnupg.toString(), "--batch", "--yes");
-        gpg.command().addAll(List.of(options));
-        gpg.command()
-                .addAll(
-                        List.of(
-                                "-u",
-                                "<" + key + "@test>",
-                                "-o",
-                                "InRelease",
-                                "--clearsign",
-                                "Release"));
-        run(gpg.directory(folder.toFile()));
+        List<String> arguments = new ArrayList<>(List.of(options));
+        arguments.addAll(List.of("-u", "<" + key + "@test>", "-o", folder + "/InRelease"));
+        arguments.addAll(List.of("--clearsign", folder + "/Release"));
+        gpg.run(arguments.toArray(String[]::new));
     }
 
     void stop() throws Exception {
         server.close();
-        run(new ProcessBuilder("gpgconf", "--homedir", gnupg.toString(), "--kill", "gpg-agent"));
+        gpg.stop();
     }
 }

@@ -184,9 +184,9 @@ class ContainerImageTest {
         assertThat((Long) at(status, "nodes", "freeMemoryBytes")).isBetween(1L, 1000L << 20);
 
         String two =
-                "queztl run -d -m 256M --name a; queztl run -d -m 256M 2>&1; echo status $?; queztl run -m 256M --exec true 2>&1; echo status $?; queztl ps; gpgv --version";
+                "queztl run -d -m 256M --name a; queztl run -d -m 256M 2>&1; echo status $?; queztl run -m 256M --exec true 2>&1; echo status $?; queztl ps";
         assertThat(podman.done("exec", "queztl-0", "sh", "-c", two))
-                .containsSubsequence("status 4", "does not fit", "status 4", "running", "GnuPG");
+                .containsSubsequence("status 4", "does not fit", "status 4", "running");
     }
 
     /** Docker's client stands in for Testcontainers, and Queztl's image for that of the tests. */

@@ -52,7 +52,7 @@ final class DistroMirror {
     private final HttpServer server;
 
     DistroMirror(Path folder) throws Exception {
-        for (String tool : List.of("gpg", "gpg-agent", "gpgv")) {
+        for (String tool : List.of("gpg", "gpg-agent")) {
             Prerequisites.require(Files.exists(Tool.find(tool)), tool + " is not installed");
         }
         this.folder = folder;

@@ -1,0 +1,2 @@
+/** Verifies OpenPGP signatures (RFC 9580) with the JDK's algorithms. */
+package io.queztl.guests.openpgp;
