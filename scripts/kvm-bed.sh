@@ -24,6 +24,7 @@ set -eu
 job=$(cd "$1" && pwd)
 cd "$(dirname "$0")/.."
 . scripts/jdk.sh
+. scripts/debian-kernel.sh
 find_jdk || exit 125
 export PATH="$PATH:/usr/sbin:/sbin"
 for tool in qemu-system-x86_64 apt-get dpkg-deb mke2fs cpio; do
@@ -55,25 +56,42 @@ $B poweroff -f
 INIT
 }
 
+# Copies module $1 into folder $2 after those that it depends on, unless it is built in or among the
+# files that $loaded lists. They are loaded in the order of their file names.
+add_module() (
+    pattern=$(echo "$1" | sed 's/[-_]/[-_]/g').ko
+    ! grep -q "/$pattern$" "$bed/modules/modules.builtin" || exit 0
+    file=$(find "$bed/modules" -name "$pattern")
+    [ -f "$file" ] || {
+        echo "kvm-bed: the kernel has no module '$1'." >&2
+        exit 125
+    }
+    for needed in $(tr '\0' '\n' <"$file" | sed -n 's/^depends=//p' | tr , ' '); do
+        add_module "$needed" "$2"
+    done
+    if ! { find "$2" && echo "$loaded"; } | grep -q "/...-$pattern$"; then
+        cp "$file" "$2/$((100 + $(find "$2" -type f | wc -l)))-${file##*/}"
+    fi
+)
+loaded=
+
 make_bed() {
     work=$bed/work
     rm -rf "$work"
     mkdir -p "$work/debs" "$work/d" "$work/ini" "$work/root"
-    kernel=$(apt-cache depends linux-image-cloud-amd64 |
-        sed -n 's/.*Depends: \(linux-image-[0-9].*-cloud-amd64\)$/\1/p' | head -n 1)
-    (cd "$work/debs" && apt-get -q download "$kernel" busybox-static libc6)
+    # shellcheck disable=SC2046
+    (cd "$work/debs" && apt-get -q download $(kernel_packages linux-image-cloud-amd64) busybox-static libc6)
     for package in "$work"/debs/*.deb; do dpkg-deb -x "$package" "$work/d"; done
-    cp "$work/d/boot/vmlinuz-${kernel#linux-image-}" "$bed/vmlinuz"
+    kernel=$(kernel_file "$work/d")
+    cp "$kernel" "$bed/vmlinuz"
+    rm -rf "$bed/root.img" "$bed/modules"
+    mv "$work"/d/lib/modules/* "$bed/modules"
+    find "$bed/modules" -name '*.ko.xz' -exec xz -df {} +
     (
         cd "$work/ini"
         mkdir -p bin dev proc sys mnt lib
         cp "$(find ../d -path '*bin/busybox' -type f)" bin/busybox
-        number=10
-        for module in virtio_ring virtio virtio_pci_legacy_dev virtio_pci_modern_dev virtio_pci \
-            virtio_blk irqbypass kvm kvm-amd; do
-            cp "$(find ../d/lib/modules -name "$module.ko")" "lib/$number-$module.ko"
-            number=$((number + 1))
-        done
+        for module in virtio_pci virtio_blk kvm-amd; do add_module "$module" lib; done
         # kvm-amd loads only if the vendor is AMD (2) or Hygon (9). Tests give the CPU Intel's name
         # (0), so that takes Hygon's place, and the module loses its signature.
         perl -0777 -pi -e 's/~Module signature appended~\n\z//
@@ -93,14 +111,12 @@ make_bed() {
         "$JAVA_HOME/bin/jlink" --generate-cds-archive --strip-debug --no-man-pages --no-header-files --output jre --add-modules \
             java.base,java.desktop,java.logging,java.management,java.net.http,java.xml,jdk.jfr,jdk.management,jdk.unsupported
     )
-    rm -rf "$bed/root.img" "$bed/modules"
-    mv "$work"/d/lib/modules/*/kernel "$bed/modules"
     mke2fs -q -t ext4 -O ^has_journal -m 0 -d "$work/root" "$bed/root.img" 256M
     rm -rf "$work"
 }
 
 # A machine built by an identical script and JDK can be reused.
-made=$(sed "/^# A machine built by/,\$d" scripts/kvm-bed.sh | cat - "$JAVA_HOME/release" | cksum)
+made=$(sed "/^# A machine built by/,\$d" scripts/kvm-bed.sh | cat - scripts/debian-kernel.sh "$JAVA_HOME/release" | cksum)
 if [ "$(cat "$bed/made" 2>/dev/null)" != "$made" ]; then
     make_bed >"$bed/log" 2>&1 </dev/null || {
         echo "kvm-bed: cannot build the test machine; the end of $bed/log:" >&2
@@ -110,26 +126,10 @@ if [ "$(cat "$bed/made" 2>/dev/null)" != "$made" ]; then
     echo "$made" >"$bed/made"
 fi
 
-# Copies a module after those that it depends on; they are loaded in the order of their file names.
-add_module() (
-    file=$(find "$bed/modules" -name "$(echo "$1" | sed 's/[-_]/[-_]/g').ko")
-    [ -f "$file" ] || {
-        echo "kvm-bed: the kernel has no module '$1'." >&2
-        exit 125
-    }
-    for needed in $(tr '\0' '\n' <"$file" | sed -n 's/^depends=//p' | tr , ' '); do
-        add_module "$needed"
-    done
-    folder=$bed/more/.modules
-    if [ -z "$(find "$folder" -name "???-${file##*/}")" ] &&
-        ! cpio -t --quiet <"$bed/initrd" | grep -q "^lib/..-${file##*/}$"; then
-        cp "$file" "$folder/$((100 + $(find "$folder" -type f | wc -l)))-${file##*/}"
-    fi
-)
-
 rm -rf "$bed/more"
 mkdir -p "$bed/more/.modules"
-for module in ${KVM_BED_MODULES:-}; do add_module "$module"; done
+loaded=$(cpio -t --quiet <"$bed/initrd")
+for module in ${KVM_BED_MODULES:-}; do add_module "$module" "$bed/more/.modules"; done
 tar cf "$bed/job.tar" --exclude=./disk.img -C "$job" . -C "$bed/more" .modules
 # Without 'tsc=reliable' the kernel finds the emulated CPUs' counters out of sync, which degrades
 # KVM's clock.

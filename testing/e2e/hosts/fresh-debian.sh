@@ -6,7 +6,8 @@
 #   fresh-debian.sh enter ROOT [COMMAND]  runs a command or a shell in it as root
 #
 # Inside, /srv/queztl.bundle is this checkout's HEAD for 'git clone', and MIRROR is the URL of ROOT.mirror
-# on loopback. QUEZTL_JDK_MIRROR and QUEZTL_JDK_SHA256 name the JDK there. No mount or process outlives 'enter'.
+# on loopback. QUEZTL_JDK_MIRROR and QUEZTL_JDK_SHA256 name the JDK there. /srv/checkout and /srv/jdk are this
+# checkout with its build and this host's JDK, both read-only. No mount or process outlives 'enter'.
 set -euo pipefail
 root=$(realpath -m "${2:?usage: fresh-debian.sh create ROOT SUITE | enter ROOT [COMMAND]}")
 mirror=$root.mirror
@@ -48,6 +49,10 @@ enter() {
         unshare --mount --pid --fork --kill-child bash -ec '
             mount --bind "$0" "$0"
             cd "$0"
+            mkdir -p srv/checkout srv/jdk
+            mount --bind -o ro "$1" srv/checkout
+            mount --bind -o ro "$2" srv/jdk
+            shift 2
             mount -t proc proc proc
             mount --rbind /sys sys
             mount --rbind /dev dev
@@ -55,7 +60,7 @@ enter() {
             umount --lazy /mnt
             cd /root
             "$@"
-            exit' "$root" "${@:-bash}"
+            exit' "$root" "$PWD" "$JAVA_HOME" "${@:-bash}"
 }
 
 case $1 in

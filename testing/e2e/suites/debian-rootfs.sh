@@ -35,17 +35,16 @@ cloud_kernel() {
     apt_setup
     flavour=cloud-amd64
     [ "${architecture:-}" != i386 ] || flavour=686-pae
-    package=$(apt-cache show --no-all-versions "linux-image-$flavour" |
-        sed -n 's/^Depends: \(linux-image-[^ ,]*\).*/\1/p')
-    packages "$cache/cloud-kernel" "$package"
-    release=${package#linux-image-}
+    kernel=$(unpack_kernel "$cache/cloud-kernel${architecture:+-$architecture}" "$flavour")
+    modules=$(echo "$cache/cloud-kernel${architecture:+-$architecture}"/lib/modules/*)
+    release=${modules##*/}
 }
 
 configure() {
     rm -rf "$1"/usr/share/doc "$1"/usr/share/man "$1"/usr/share/locale "$1"/var/cache/apt \
         "$1"/var/lib/apt/lists "$1"/var/log/*.log
     mkdir -p "$1/usr/lib/modules"
-    cp -R "$cache/cloud-kernel/lib/modules/$release" "$1/usr/lib/modules/"
+    cp -R "$modules" "$1/usr/lib/modules/"
     chroot "$1" depmod "$release"
     echo queztl >"$1/etc/hostname"
     printf '127.0.0.1 localhost queztl\n' >"$1/etc/hosts"
@@ -111,7 +110,6 @@ REPORT
 
 build() {
     cloud_kernel
-    kernel=$cache/cloud-kernel/boot/vmlinuz-$release
     key=$(cat "$suites/debian-rootfs.sh" | cksum | cut -d ' ' -f 1)
     initrd=$cache/$release_name.$key-$release.cpio
     if [ ! -s "$initrd" ]; then

@@ -4,6 +4,7 @@
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/queztl/suites
 suites=$(cd "$(dirname "$0")" && pwd)
 jobs=$(nproc)
+. "$suites/../../../scripts/debian-kernel.sh"
 
 say() { echo "suites: $*" >&2; }
 
@@ -86,17 +87,17 @@ source_package() {
 
 # --- The guest: Debian's stock kernel and an initramfs with /suite.
 
-# Prints the name of the package with the newest kernel of flavour amd64.
-kernel_package() {
+# Unpacks the newest kernel of flavour $2 into folder $1, and prints its file.
+unpack_kernel() {
     apt_setup
-    apt-cache show --no-all-versions linux-image-amd64 |
-        sed -n 's/^Depends: \(linux-image-[^ ,]*\).*/\1/p'
+    names=$(kernel_packages "linux-image-$2")
+    # The modules of an older kernel must not stay beside the new ones.
+    for name in $names; do [ -e "$1/.$name" ] || rm -rf "$1"; done
+    packages "$1" $names
+    kernel_file "$1"
 }
 
-kernel() {
-    packages "$cache/kernel" "$(kernel_package)"
-    ls "$cache"/kernel/boot/vmlinuz-*
-}
+kernel() { unpack_kernel "$cache/kernel" amd64; }
 
 # Copies program $2 into guest $1 with the shared libraries it needs.
 with_libraries() {

@@ -116,8 +116,8 @@ public final class DebianSource implements AutoCloseable {
     public static void export(PackageSource packages, Path folder, Consumer<String> progress)
             throws IOException {
         String name = packages.update(List.of(PACKAGE));
-        for (String each : packages.dependencies(PACKAGE)) {
-            name = each.startsWith(PACKAGE + "-") ? each : name;
+        for (PackageSource.Dependency each : packages.dependencies(PACKAGE)) {
+            name = each.name().startsWith(PACKAGE + "-") ? each.name() : name;
         }
         progress.accept(packages.announcement(name));
         packages.extract(name, "usr/src/" + name + ".tar.xz", folder.resolve(ARCHIVE));

@@ -70,12 +70,12 @@ public final class Stanza {
         return get(name).isEmpty() ? List.of() : List.of(get(name).split("\\s+"));
     }
 
-    /** Formats those of these single-line fields that it has. */
+    /** Formats those of these fields that it has, each on one line. */
     public String text(List<String> names) {
         StringBuilder text = new StringBuilder();
         for (String name : names) {
             if (!get(name).isEmpty()) {
-                text.append(name).append(": ").append(get(name)).append('\n');
+                text.append(name).append(": ").append(get(name).replace('\n', ' ')).append('\n');
             }
         }
         return text.toString();

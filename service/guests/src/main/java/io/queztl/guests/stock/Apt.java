@@ -10,7 +10,9 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -29,6 +31,9 @@ public final class Apt implements PackageSource {
 
     /** The result of fetching the package lists. */
     private @Nullable Result updated;
+
+    /** Each call of apt-cache may take seconds. */
+    private final Map<String, Stanza> described = new HashMap<>();
 
     /**
      * Uses the sources that the node's environment selects.
@@ -58,14 +63,19 @@ public final class Apt implements PackageSource {
 
     /** Fetches the package lists; returns apt's first error or warning, or an empty string. */
     public String update() throws IOException {
-        return AptErrors.first(run(List.of("apt-get", "-q", "update")).output);
+        return AptErrors.first(fetchLists().output);
+    }
+
+    private Result fetchLists() throws IOException {
+        described.clear();
+        return run(List.of("apt-get", "-q", "update"));
     }
 
     @Override
     public String update(List<String> names) throws IOException {
         if (updated == null) {
             progress.accept("updating apt's package lists");
-            updated = run(List.of("apt-get", "-q", "update"));
+            updated = fetchLists();
         }
         Result result = updated;
         for (String name : names) {
@@ -91,11 +101,17 @@ public final class Apt implements PackageSource {
 
     @Override
     public Stanza describe(String packageName) throws IOException {
-        Result shown = run(List.of("apt-cache", "show", "--no-all-versions", packageName));
-        return Stanza.all(shown.output).stream()
-                .filter(entry -> !entry.get("Filename").isEmpty())
-                .findFirst()
-                .orElse(Stanza.EMPTY);
+        Stanza entry = described.get(packageName);
+        if (entry == null) {
+            Result shown = run(List.of("apt-cache", "show", "--no-all-versions", packageName));
+            entry =
+                    Stanza.all(shown.output).stream()
+                            .filter(each -> !each.get("Filename").isEmpty())
+                            .findFirst()
+                            .orElse(Stanza.EMPTY);
+            described.put(packageName, entry);
+        }
+        return entry;
     }
 
     @Override

@@ -7,28 +7,31 @@ import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Extracts a kernel and the modules of {@link StockModules} from a distribution's packages: Debian
- * ships them in one package, Ubuntu in several. Modules may be compressed. Each declares its
- * dependencies, and {@code modules.builtin} lists the built-in drivers.
+ * Extracts a kernel and the modules of {@link StockModules} from a distribution's packages, however
+ * these divide them. Modules may be compressed. Each declares its dependencies, and {@code
+ * modules.builtin} lists the built-in drivers.
  */
 final class KernelPackages {
     private static final Pattern MODULE =
             Pattern.compile("(?:usr/)?lib/modules/[^/]+/.*?([^/]+)\\.ko(?:\\.xz|\\.zst|\\.gz)?");
     private static final Pattern BUILT_IN =
-            Pattern.compile("(?:usr/)?lib/modules/[^/]+/modules\\.builtin");
+            Pattern.compile("(?:usr/)?lib/modules/([^/]+)/modules\\.builtin");
 
     /**
      * Known dependencies of the drivers, extracted in the first pass because each pass over a
@@ -103,46 +106,108 @@ final class KernelPackages {
     /** The extracted modules and their dependencies. */
     private final Map<String, List<String>> needs = new HashMap<>();
 
+    /** The releases that the lists of built-in drivers are for. */
+    private final Set<String> listed = new HashSet<>();
+
+    /** The kernel's release, once it is found. */
+    private @Nullable String release;
+
     private KernelPackages(Path folder) {
         this.folder = folder;
     }
 
     /**
-     * Extracts the kernel and its modules.
+     * Downloads the packages behind a metapackage, and extracts the kernel and its modules.
      *
-     * @param packages package files
      * @param kernel where the bzImage goes
-     * @param modules folder for the modules and their index
-     * @param provenance receives the copyright files
+     * @param modules an empty folder for the modules and their index
+     * @param provenance receives the packages' records
+     * @return the kernel's release
+     * @throws AptException if the packages do not make a kernel that can run a guest
      */
-    static void unpack(List<Path> packages, Path kernel, Path modules, Provenance provenance)
+    static String fetch(
+            PackageSource packages,
+            String metapackage,
+            Path kernel,
+            Path modules,
+            Provenance provenance,
+            Consumer<String> progress)
             throws IOException {
-        Files.deleteIfExists(kernel);
         KernelPackages work = new KernelPackages(modules);
+        KernelSearch search = new KernelSearch(packages, metapackage);
         Set<String> requested = new HashSet<>(StockModules.drivers());
         requested.addAll(LIKELY);
-        Set<String> sought = new HashSet<>();
-        while (sought.addAll(requested)) {
-            for (Path file : packages) {
-                new DebArchive(file)
-                        .visit(
-                                provenance.savingCopyright((name, content) -> {
-                                    if (name.startsWith("boot/vmlinuz-")
-                                            && Files.notExists(kernel)) {
-                                        Files.copy(content, kernel);
-                                    } else {
-                                        work.visit(name, content, requested);
-                                    }
-                                    return true;
-                                }));
-            }
-            work.needs.values().forEach(requested::addAll);
-            requested.removeAll(work.builtIn);
+        Map<DebArchive, Set<String>> contents = new LinkedHashMap<>();
+        for (String name; (name = search.next(work.isComplete())) != null; ) {
+            progress.accept(packages.announcement(name));
+            DebArchive archive = new DebArchive(packages.download(name));
+            contents.put(archive, work.survey(archive, requested, kernel, provenance));
+            provenance.add(packages, name);
+            work.extractDependencies(contents, requested);
         }
-        if (Files.notExists(kernel)) {
-            throw new IOException(packages.getFirst().getFileName() + " does not contain a kernel");
+        if (work.release == null || !work.missing().isEmpty()) {
+            throw new AptException(
+                    "package %s and its dependencies lack %s"
+                            .formatted(metapackage, work.missing()),
+                    StockGuest.OTHER_SOURCES);
         }
         work.write(work.index());
+        return work.release;
+    }
+
+    /** Extracts what is requested from a package; returns the names of all its modules. */
+    private Set<String> survey(
+            DebArchive archive, Set<String> requested, Path kernel, Provenance provenance)
+            throws IOException {
+        Set<String> names = new HashSet<>();
+        archive.visit(
+                provenance.savingCopyright((path, content) -> {
+                    Matcher module = MODULE.matcher(path);
+                    if (module.matches()) {
+                        names.add(name(module.group(1)));
+                    }
+                    if (!visit(path, content, requested) && release == null) {
+                        release = KernelFile.save(content, kernel);
+                    }
+                    return true;
+                }));
+        return names;
+    }
+
+    /** Reads packages again for as long as they have a module that an extracted one needs. */
+    private void extractDependencies(Map<DebArchive, Set<String>> contents, Set<String> requested)
+            throws IOException {
+        for (int before = -1; before < needs.size(); ) {
+            before = needs.size();
+            needs.values().forEach(requested::addAll);
+            requested.removeAll(needs.keySet());
+            for (Map.Entry<DebArchive, Set<String>> each : contents.entrySet()) {
+                if (!Collections.disjoint(each.getValue(), requested)) {
+                    each.getKey()
+                            .visit((path, content) -> {
+                                visit(path, content, requested);
+                                return true;
+                            });
+                }
+            }
+        }
+    }
+
+    /** A kernel with the essential drivers built in still has the others as modules. */
+    private boolean isComplete() {
+        return missing().isEmpty() && !needs.isEmpty();
+    }
+
+    /** Names what a guest could not boot without; empty if all of it has been found. */
+    private String missing() {
+        if (release == null) {
+            return "a kernel";
+        }
+        if (!listed.contains(release)) {
+            return "the file modules.builtin of Linux " + release;
+        }
+        List<String> drivers = StockModules.lacking(index());
+        return drivers.isEmpty() ? "" : "the driver " + drivers.getFirst();
     }
 
     /**
@@ -219,18 +284,26 @@ final class KernelPackages {
         builtIn.add(name(line.substring(line.lastIndexOf('/') + 1).replace(".ko", "")));
     }
 
-    private void visit(String path, InputStream content, Set<String> requested) throws IOException {
-        Matcher m = MODULE.matcher(path);
-        if (m.matches()) {
-            String name = name(m.group(1));
+    /** Takes a requested module or a list of built-in drivers; false for other kinds of file. */
+    private boolean visit(String path, InputStream content, Set<String> requested)
+            throws IOException {
+        Matcher module = MODULE.matcher(path);
+        if (module.matches()) {
+            String name = name(module.group(1));
             if (requested.contains(name) && !needs.containsKey(name)) {
                 keep(name, DebArchive.uncompressed(path, content).readAllBytes());
             }
-        } else if (BUILT_IN.matcher(path).matches()) {
-            new String(content.readAllBytes(), StandardCharsets.UTF_8)
-                    .lines()
-                    .forEach(this::addBuiltIn);
+            return true;
         }
+        Matcher list = BUILT_IN.matcher(path);
+        if (!list.matches()) {
+            return false;
+        }
+        listed.add(list.group(1));
+        new String(content.readAllBytes(), StandardCharsets.UTF_8)
+                .lines()
+                .forEach(this::addBuiltIn);
+        return true;
     }
 
     private void keep(String name, byte[] module) throws IOException {

@@ -149,8 +149,8 @@ public final class LlvmPackages {
     private static void addWithLibraries(PackageSource apt, String name, Set<String> names)
             throws IOException {
         if (!OF_HOST.matcher(name).matches() && names.add(name)) {
-            for (String needed : apt.dependencies(name)) {
-                addWithLibraries(apt, needed, names);
+            for (PackageSource.Dependency needed : apt.dependencies(name)) {
+                addWithLibraries(apt, needed.name(), names);
             }
         }
     }

@@ -60,11 +60,21 @@ public interface PackageSource {
                 : line;
     }
 
+    /**
+     * A package that another one needs.
+     *
+     * @param exact whether it is needed in one particular version
+     */
+    record Dependency(String name, boolean exact) {}
+
     /** Returns the dependencies of a package; of alternatives, the first. */
-    default List<String> dependencies(String packageName) throws IOException {
+    default List<Dependency> dependencies(String packageName) throws IOException {
         return Stream.of(describe(packageName).get("Depends").split(","))
-                .map(each -> each.strip().replaceFirst("[^a-z0-9.+-].*", ""))
-                .filter(name -> !name.isEmpty())
+                .map(each ->
+                        new Dependency(
+                                each.strip().replaceFirst("(?s)[^a-z0-9.+-].*", ""),
+                                each.matches("(?s)[^|(]*\\(\\s*=.*")))
+                .filter(each -> !each.name().isEmpty())
                 .toList();
     }
 

@@ -1,7 +1,6 @@
 package io.queztl.guests.stock;
 
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.FileIdentity;
@@ -86,20 +85,24 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         return kernel.resolveSibling("unpacked-" + kernel.getFileName());
     }
 
-    /** Writes that copy if it can; the caller holds the folder's lock. */
-    private StockGuest unpack() {
-        Path part = Path.of(unpacked() + DurableFiles.PART);
+    /** Writes that copy, which also proves that the kernel is whole. */
+    private void unpack() throws IOException {
+        String problem = "its compression is unknown";
         try {
-            if (BootLoader.unpack(kernel, part)) {
-                DurableFiles.publish(part, unpacked());
+            if (BootLoader.unpack(kernel, unpacked())) {
+                return;
             }
         } catch (IOException | BootException e) {
-            DebugLog.ended(StockGuest.class, "the unpacking of the kernel", e);
-        } finally {
-            FileTrees.deleteQuietly(part);
+            problem = Reasons.of(e);
         }
-        return this;
+        throw new AptException(
+                "cannot unpack Linux %s (%s)".formatted(release, problem),
+                "check the free space in the cache, or " + OTHER_SOURCES);
     }
+
+    /** The remedy for packages without a usable kernel. */
+    static final String OTHER_SOURCES =
+            "set %s to a file with the sources of Debian 13".formatted(AptSources.VARIABLE);
 
     static final String BUSYBOX_PACKAGE = "busybox-static";
 
@@ -158,6 +161,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
                     name,
                     progress,
                     () -> {
+                        deleteUnbootable(folder, progress);
                         StockGuest old = adopted(folder, flavour);
                         URL artifact = Bundles.inArtifact(name + "/" + PROPERTIES);
                         if (artifact != null && cached(folder, drivers) == null) {
@@ -230,9 +234,10 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         try {
             PackageSource packages = PackageSource.open(work, sources, cache.home(), _ -> {});
             String newest = newestPackage(packages, Flavour.CLOUD, folder);
-            return "the package sources list %s and %s, which the first run downloads"
+            return "the package sources list %s %s and %s, which the first run downloads"
                     .formatted(
-                            kernelPackages(packages, newest).getFirst(),
+                            newest,
+                            packages.version(newest),
                             packages.update(List.of(BUSYBOX_PACKAGE)));
         } catch (IOException e) {
             throw new IOException(
@@ -310,7 +315,11 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
             }
             FileTrees.deleteQuietly(folder.resolve(PROPERTIES));
             FileTrees.deleteQuietly(folder.resolve(String.valueOf(guest.unpacked().getFileName())));
-            for (Path part : guest.parts()) {
+            List<Path> parts = new ArrayList<>(guest.parts());
+            if (Files.isRegularFile(guest.unpacked())) {
+                parts.addFirst(guest.unpacked());
+            }
+            for (Path part : parts) {
                 if (!work.equals(part.getParent()) || !part.equals(part.normalize())) {
                     throw new IOException("the stock kernel names a file outside its folder");
                 }
@@ -350,7 +359,30 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         return guest;
     }
 
+    /** Earlier versions cached a kernel even if they had not found its list of built-in drivers. */
+    private static void deleteUnbootable(Path folder, Consumer<String> progress) {
+        if (readAny(folder) instanceof StockGuest guest && guest.isUnbootable()) {
+            progress.accept(
+                    "deleting the cached Linux %s, which lacks drivers".formatted(guest.release));
+            Stream.concat(guest.parts().reversed().stream(), Stream.of(guest.unpacked()))
+                    .filter(part -> folder.normalize().equals(part.normalize().getParent()))
+                    .forEach(FileTrees::deleteQuietly);
+        }
+    }
+
+    private boolean isUnbootable() {
+        try {
+            return !StockModules.lacking(StockModules.index(modules)).isEmpty();
+        } catch (IOException e) {
+            return false; // the earliest versions wrote no index
+        }
+    }
+
     private static @Nullable StockGuest read(Path folder) {
+        return readAny(folder) instanceof StockGuest guest && !guest.isUnbootable() ? guest : null;
+    }
+
+    private static @Nullable StockGuest readAny(Path folder) {
         Properties p = new Properties();
         try (InputStream in = Files.newInputStream(folder.resolve(PROPERTIES))) {
             p.load(in);
@@ -387,78 +419,62 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
                 : usual;
     }
 
-    /** Returns the kernel's package, followed by any packages with its modules. */
-    private static List<String> kernelPackages(PackageSource apt, String newest)
-            throws IOException {
-        List<String> names = new ArrayList<>();
-        List<String> beside = apt.dependencies(newest);
-        for (String name : beside) {
-            if (name.matches("linux-image-(unsigned-)?[0-9].*")) {
-                names.add(name);
-                names.addAll(apt.dependencies(name));
-                break;
-            }
-        }
-        if (names.isEmpty()) {
-            throw new IOException("package %s does not depend on a kernel".formatted(newest));
-        }
-        names.addAll(beside);
-        String kernel = names.getFirst();
-        names.removeIf(name -> !name.equals(kernel) && !name.startsWith("linux-modules-"));
-        return names.stream().distinct().toList();
-    }
-
+    /** Only a complete and checked set reaches the cache; the caller holds the folder's lock. */
     private static StockGuest fetch(
             Path folder, Home home, AptSources sources, Flavour flavour, Consumer<String> progress)
             throws IOException {
-        Path work = WorkFolder.make(folder, "apt");
+        Path downloads = WorkFolder.make(folder, "apt");
         try {
-            return fetch(
-                            PackageSource.open(work, sources, home, progress),
-                            folder,
-                            flavour,
-                            progress)
-                    .unpack();
+            PackageSource packages = PackageSource.open(downloads, sources, home, progress);
+            String newest = newestPackage(packages, flavour, folder);
+            adopt(folder, work -> download(packages, newest, work, progress));
         } finally {
-            FileTrees.deleteQuietly(work);
+            FileTrees.deleteQuietly(downloads);
         }
+        if (read(folder) instanceof StockGuest guest) {
+            return guest;
+        }
+        throw new IOException("its files have been deleted from " + folder);
     }
 
-    /** Downloads the newest kernel of a flavour and busybox into a folder. */
-    public static StockGuest fetch(
+    /** Downloads the newest kernel of a flavour and busybox into the empty folder of an export. */
+    public static void fetch(
             PackageSource packages, Path folder, Flavour flavour, Consumer<String> progress)
             throws IOException {
-        List<String> names = kernelPackages(packages, newestPackage(packages, flavour, folder));
-        String release = names.getFirst().replaceFirst("^linux-image-(unsigned-)?", "");
+        String newest = newestPackage(packages, flavour, folder);
+        Files.delete(download(packages, newest, folder, progress).unpacked());
+    }
+
+    /** Fills an empty folder. */
+    private static StockGuest download(
+            PackageSource packages, String metapackage, Path folder, Consumer<String> progress)
+            throws IOException {
+        // The final names include the release, which only the kernel's file tells.
+        Path kernel = folder.resolve("vmlinuz");
+        Path modules = Files.createDirectory(folder.resolve("modules"));
+        Path licenses = folder.resolve(Provenance.FOLDER);
+        Provenance provenance = new Provenance(licenses);
+        String release =
+                KernelPackages.fetch(packages, metapackage, kernel, modules, provenance, progress);
         StockGuest guest =
                 new StockGuest(
-                        folder.resolve("vmlinuz-" + release),
+                        Files.move(kernel, folder.resolve("vmlinuz-" + release)),
                         folder.resolve("busybox"),
                         release,
-                        folder.resolve("modules-" + release));
-        List<Path> files = new ArrayList<>();
-        for (String name : names) {
-            progress.accept(packages.announcement(name));
-            files.add(packages.download(name));
-        }
+                        Files.move(modules, folder.resolve("modules-" + release)));
+        guest.unpack();
+
         progress.accept(packages.announcement(BUSYBOX_PACKAGE));
         DebArchive busybox = new DebArchive(packages.download(BUSYBOX_PACKAGE));
-
-        Files.deleteIfExists(guest.unpacked());
-        Provenance provenance = new Provenance(guest.licenses());
-        KernelPackages.unpack(
-                files, guest.kernel, Files.createDirectories(guest.modules), provenance);
         busybox.extract(n -> n.endsWith("bin/busybox"), "busybox", guest.busybox);
         busybox.visit(provenance.savingCopyright((_, _) -> true));
-        for (String name : names) {
-            provenance.add(packages, name);
-        }
         provenance.add(packages, BUSYBOX_PACKAGE);
-        guest.markComplete();
+        Files.move(licenses, guest.licenses());
+        guest.writeProperties();
         return guest;
     }
 
-    private void markComplete() throws IOException {
+    private void writeProperties() throws IOException {
         Properties p = new Properties();
         p.setProperty("release", release);
         p.setProperty("kernel", String.valueOf(kernel.getFileName()));
@@ -466,14 +482,8 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         p.setProperty("modules", String.valueOf(modules.getFileName()));
         p.setProperty("busybox", String.valueOf(busybox.getFileName()));
         p.setProperty("busybox.bytes", Long.toString(Files.size(busybox)));
-        Path part = kernel.resolveSibling(PROPERTIES + DurableFiles.PART);
-        try (OutputStream out = Files.newOutputStream(part)) {
+        try (OutputStream out = Files.newOutputStream(kernel.resolveSibling(PROPERTIES))) {
             p.store(out, null);
         }
-        for (Path named : List.of(kernel, modules, busybox, licenses())) {
-            DurableFiles.syncTree(named);
-        }
-        FileTrees.deleteQuietly(kernel.resolveSibling(PROPERTIES));
-        DurableFiles.publishOver(part, kernel.resolveSibling(PROPERTIES));
     }
 }

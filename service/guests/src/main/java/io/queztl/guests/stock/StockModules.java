@@ -66,6 +66,10 @@ public final class StockModules {
     /** Drivers for a screen with keyboard and tablet; Debian's cloud kernel has no DRM. */
     public static final List<String> SCREEN = List.of("virtio_gpu", "virtio_input", "evdev");
 
+    /** Without these, no guest reaches its agent or its root disk. */
+    private static final List<String> ESSENTIAL =
+            List.of(BUS.getFirst(), CONSOLE.getFirst(), DISK.getFirst(), DISK.getLast());
+
     private StockModules() {}
 
     /** Returns every driver that a guest may need. */
@@ -89,6 +93,11 @@ public final class StockModules {
         } catch (IOException e) {
             return false;
         }
+    }
+
+    /** Returns the drivers that every stock kernel needs, and that an index marks as absent. */
+    static List<String> lacking(Properties index) {
+        return ESSENTIAL.stream().filter(driver -> NONE.equals(index.get(driver))).toList();
     }
 
     /**

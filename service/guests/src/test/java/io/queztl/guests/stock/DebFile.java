@@ -73,6 +73,30 @@ final class DebFile {
         return target.toByteArray();
     }
 
+    /** The drivers that every stock kernel needs, as the lines of a {@code modules.builtin}. */
+    static final String BUILT_IN =
+            "kernel/virtio_pci.ko\nkernel/virtio_console.ko\nkernel/virtio_blk.ko\nkernel/ext4.ko\n";
+
+    /** A bzImage with one sector of setup code, and a payload that can be unpacked. */
+    static byte[] kernel(String release) throws IOException {
+        byte[] payload = compressed(".gz", release.getBytes(US_ASCII));
+        ByteBuffer file =
+                ByteBuffer.allocate(0x400 + payload.length).order(ByteOrder.LITTLE_ENDIAN);
+        file.put(0x1f1, (byte) 1).putShort(0x1fe, (short) 0xaa55).put(0x201, (byte) 0x6a);
+        file.put(0x202, "HdrS".getBytes(US_ASCII)).putShort(0x206, (short) 0x20f);
+        file.putShort(0x20e, (short) 0x100).put(0x300, (release + " #1").getBytes(US_ASCII));
+        return file.putInt(0x24c, payload.length).put(0x400, payload).array();
+    }
+
+    /** The files of a package with a kernel whose drivers are built in. */
+    static Map<String, byte[]> wholeKernel(String release) throws IOException {
+        return Map.of(
+                "boot/vmlinuz-" + release,
+                kernel(release),
+                "lib/modules/" + release + "/modules.builtin",
+                BUILT_IN.getBytes(US_ASCII));
+    }
+
     /** A module of Linux that needs others: an ELF file with the sections that say so. */
     static byte[] module(String depends) {
         byte[] names = "\0.names\0.modinfo\0".getBytes(US_ASCII);

@@ -28,7 +28,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A host without apt and gpgv takes packages from a mirror on loopback, and exports them. */
+/** A host without apt takes packages from a mirror on loopback, and exports them. */
 class MirrorPackagesTest {
     private static final String KERNEL = "linux-image-cloud-amd64";
 
@@ -71,7 +71,7 @@ class MirrorPackagesTest {
     private void addKernel(String to, String version) throws IOException {
         String name = "linux-image-" + version + "+deb-cloud-amd64";
         mirror.add(to, KERNEL, version, "Depends: " + name + " (= 1)\n", Map.of());
-        mirror.add(to, name, version, "Source: linux\n", Map.of("boot/vmlinuz-1", version));
+        mirror.addBinary(to, name, version, "Source: linux\n", DebFile.wholeKernel(version));
     }
 
     private void trust(String key, String names) throws IOException {
@@ -115,7 +115,7 @@ class MirrorPackagesTest {
                 suite, key, "Valid-Until: Fri, 01 Jan 2100 00:00:00 UTC\n", "--digest-algo", hash);
         trust(key + form, suite);
         StockGuest guest = obtain();
-        assertThat(guest.kernel()).hasContent("6.1.9-1");
+        assertThat(guest.kernel()).hasBinaryContent(DebFile.kernel("6.1.9-1"));
         assertThat(guest.busybox()).hasContent("busybox");
     }
 
@@ -126,7 +126,7 @@ class MirrorPackagesTest {
         addKernel(suite + "-backports", "6.12.1-1");
         mirror.sign(suite + "-backports", "rsa", "NotAutomatic: yes\n");
         trust("rsa.gpg", "%1$s-backports gone %1$s-security %1$s".formatted(suite));
-        assertThat(obtain().kernel()).hasContent("6.1.10-1");
+        assertThat(obtain().kernel()).hasBinaryContent(DebFile.kernel("6.1.10-1"));
         assertThat(progress).anyMatch(line -> line.matches("skipping .* gone: .*status 404"));
     }
 
@@ -140,23 +140,40 @@ class MirrorPackagesTest {
                 "6.12.3",
                 "Depends: " + name + "\n",
                 Map.of());
-        mirror.add(suite, name, "6.12.3", "", Map.of("boot/vmlinuz-1", "6.12.3"));
+        mirror.addBinary(suite, name, "6.12.3", "", DebFile.wholeKernel("6.12.3"));
         mirror.sign(suite, "rsa", "");
         trust("rsa.gpg", suite);
         // Fetching missing drivers does not change the series under stored VMs.
         Files.writeString(index, "");
         progress.clear();
-        assertThat(obtain().kernel()).hasContent("6.1.9-1");
+        assertThat(obtain().kernel()).hasBinaryContent(DebFile.kernel("6.1.9-1"));
         assertThat(progress).anyMatch(line -> line.contains("linux-image-6.1.9-1"));
 
         FileTrees.deleteQuietly(cache().root());
-        assertThat(obtain().kernel()).hasContent("6.12.3");
+        assertThat(obtain().kernel()).hasBinaryContent(DebFile.kernel("6.12.3"));
 
         FileTrees.deleteQuietly(cache().root());
         addKernel(suite + "-security", "6.17.1-1");
         mirror.sign(suite + "-security", "rsa", "");
         trust("rsa.gpg", "%1$s-security %1$s".formatted(suite));
-        assertThat(obtain().kernel()).hasContent("6.17.1-1");
+        assertThat(obtain().kernel()).hasBinaryContent(DebFile.kernel("6.17.1-1"));
+    }
+
+    @Test
+    void splitKernel_isFetchedAndExported() throws Exception {
+        String split = suite + "-split";
+        mirror.add(split, KERNEL, "7.2", "Depends: binary (= 7.2),\n base (= 7.2)\n", Map.of());
+        String tree = "usr/lib/modules/7.2/";
+        mirror.addBinary(
+                split, "binary", "7.2", "", Map.of(tree + "vmlinuz", DebFile.kernel("7.2")));
+        mirror.add(split, "base", "7.2", "", Map.of(tree + "modules.builtin", DebFile.BUILT_IN));
+        mirror.sign(split, "rsa", "");
+        trust("rsa.gpg", split + " " + suite);
+        Path export = folder.resolve("export");
+        new Export(cache(), List.of(), _ -> {}).write(export, List.of(Export.Part.KERNEL));
+        assertThat(export.resolve("debian/vmlinuz-7.2")).hasBinaryContent(DebFile.kernel("7.2"));
+        assertThat(export.resolve("debian/unpacked-vmlinuz-7.2")).doesNotExist();
+        assertThat(export.resolve("SOURCES.txt")).content().contains("binary 7.2", "base 7.2");
     }
 
     @Test
@@ -165,7 +182,7 @@ class MirrorPackagesTest {
                 "test.list",
                 "deb [arch=amd64 signed-by=%s] file:%s %s main # a comment\n"
                         .formatted(mirror.key("rsa.gpg"), mirror.file(""), suite));
-        assertThat(obtain().kernel()).hasContent("6.1.9-1");
+        assertThat(obtain().kernel()).hasBinaryContent(DebFile.kernel("6.1.9-1"));
     }
 
     @ParameterizedTest
@@ -197,7 +214,7 @@ class MirrorPackagesTest {
     void textAfterTheSignature_isIgnored() throws Exception {
         Path file = mirror.file("dists/" + suite + "/InRelease");
         Files.writeString(file, "Codename: other\nSHA256:\n", StandardOpenOption.APPEND);
-        assertThat(obtain().kernel()).hasContent("6.1.9-1");
+        assertThat(obtain().kernel()).hasBinaryContent(DebFile.kernel("6.1.9-1"));
     }
 
     @ParameterizedTest
@@ -262,7 +279,7 @@ class MirrorPackagesTest {
     @Test
     void export_namesItsSources_andServesAHostWithNothing() throws Exception {
         mirror.add(suite, "linux-image-amd64", "1", "Depends: linux-image-7-amd64\n", Map.of());
-        mirror.add(suite, "linux-image-7-amd64", "7", "", Map.of("boot/vmlinuz-7", "generic"));
+        mirror.addBinary(suite, "linux-image-7-amd64", "7", "", DebFile.wholeKernel("7-amd64"));
         mirror.add(suite, "seabios", "1", "", Map.of("usr/share/seabios/bios-256k.bin", "bios"));
         mirror.add(
                 suite,
@@ -281,8 +298,7 @@ class MirrorPackagesTest {
         }
         mirror.sign(suite, "rsa", "");
         // As an earlier version has cached it.
-        FileTrees.deleteQuietly(
-                obtain().kernel().resolveSibling("licenses-6.1.9-1+deb-cloud-amd64"));
+        FileTrees.deleteQuietly(obtain().kernel().resolveSibling("licenses-6.1.9-1"));
         Path export = folder.resolve("export");
         new Export(cache(), List.of(15), progress::add).write(export, Export.Part.USUAL);
         new Export(cache(), List.of(15), progress::add)
@@ -304,7 +320,9 @@ class MirrorPackagesTest {
         environment.put(Bundles.VARIABLE, export.toString());
         environment.put("XDG_CACHE_HOME", folder.resolve("empty").toString());
         progress.clear();
-        assertThat(obtain().kernel()).startsWith(export).hasContent("6.1.9-1");
+        assertThat(obtain().kernel())
+                .startsWith(export)
+                .hasBinaryContent(DebFile.kernel("6.1.9-1"));
         assertThat(
                         StockGuest.obtainWith(
                                         cache(),
@@ -312,7 +330,7 @@ class MirrorPackagesTest {
                                         StockModules.SCREEN,
                                         progress::add)
                                 .kernel())
-                .hasContent("generic");
+                .hasBinaryContent(DebFile.kernel("7-amd64"));
         String translator = "usr/bin/llvm-spirv-15";
         assertThat(
                         LlvmPackages.obtain(

@@ -12,15 +12,21 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Kernels as different releases pack them, by the host's apt from a repository in a folder. */
 class StockGuestTest {
+    private static final String SPLIT = "7.2.1+deb14-cloud-amd64";
+    private static final String TREE = "usr/lib/modules/" + SPLIT + "/";
+
     @TempDir Path folder;
     private DebRepository packages;
     private final List<String> progress = new ArrayList<>();
@@ -68,19 +74,20 @@ class StockGuestTest {
         publish("linux-image-cloud-amd64", "linux-image-6.1.0-9-cloud-amd64 (= 1)", "", Map.of());
         String modules = "lib/modules/6.1.0-9-cloud-amd64/";
         Map<String, byte[]> files = new LinkedHashMap<>();
-        files.put("boot/vmlinuz-6.1.0-9-cloud-amd64", bytes("kernel"));
+        files.put("boot/vmlinuz-6.1.0-9-cloud-amd64", DebFile.kernel("6.1.0-9-cloud-amd64"));
         files.put(modules + "modules.builtin", bytes("kernel/fs/ext4/ext4.ko\n"));
         files.put(modules + "kernel/virtio_pci.ko", DebFile.module("virtio,new-helper"));
         files.put(modules + "kernel/new_helper.ko", DebFile.module(""));
         files.put(modules + "kernel/virtio.ko", DebFile.module(""));
         files.put(modules + "kernel/virtio-rng.ko", DebFile.module("virtio"));
         files.put(modules + "kernel/virtio_blk.ko", DebFile.module("virtio"));
+        files.put(modules + "kernel/virtio_console.ko", DebFile.module("virtio"));
         files.put(modules + "kernel/other.ko", DebFile.module(""));
         publish("linux-image-6.1.0-9-cloud-amd64", "kmod, linux-base (>= 4)", ".xz", files);
 
         StockGuest guest = obtain(StockGuest.Flavour.CLOUD);
         assertThat(guest.release()).isEqualTo("6.1.0-9-cloud-amd64");
-        assertThat(guest.kernel()).hasContent("kernel");
+        assertThat(guest.kernel()).hasBinaryContent(DebFile.kernel("6.1.0-9-cloud-amd64"));
         assertThat(guest.busybox()).hasContent("busybox");
         assertThat(names(guest, StockModules.ENTROPY))
                 .containsExactly("virtio.ko", "new_helper.ko", "virtio_pci.ko", "virtio_rng.ko");
@@ -113,12 +120,8 @@ class StockGuestTest {
         assertThat(names(generic, StockModules.SHARE)).endsWith("9p.ko", "9pnet_virtio.ko");
         publishBusybox();
         publish("linux-image-amd64", "linux-image-6.1.0-10-amd64 (= 1)", "", Map.of());
-        publish(
-                "linux-image-6.1.0-10-amd64",
-                "kmod",
-                ".xz",
-                Map.of("boot/vmlinuz-6.1.0-10-amd64", bytes("newer")));
-        assertThat(obtain(StockGuest.Flavour.GENERIC).kernel()).hasContent("newer");
+        publish("linux-image-6.1.0-10-amd64", "kmod", ".xz", DebFile.wholeKernel("6.1.0-10-amd64"));
+        assertThat(obtain(StockGuest.Flavour.GENERIC).release()).isEqualTo("6.1.0-10-amd64");
     }
 
     private StockGuest earlier(StockGuest.Flavour flavour, String name) throws IOException {
@@ -159,11 +162,8 @@ class StockGuestTest {
         publish("linux-image-amd64", "linux-image-6.12.1+deb13-amd64 (= 1)", "", Map.of());
         String modules = "usr/lib/modules/6.12.1+deb13-amd64/";
         Map<String, byte[]> files = new LinkedHashMap<>();
-        files.put("boot/vmlinuz-6.12.1+deb13-amd64", bytes("kernel"));
-        files.put(
-                modules + "modules.builtin",
-                bytes(
-                        "kernel/drivers/virtio/virtio_pci.ko\nkernel/drivers/char/virtio_console.ko\n"));
+        files.put("boot/vmlinuz-6.12.1+deb13-amd64", DebFile.kernel("6.12.1+deb13-amd64"));
+        files.put(modules + "modules.builtin", bytes(DebFile.BUILT_IN));
         files.put(modules + "kernel/net/9p/9pnet.ko.xz", DebFile.module("netfs"));
         files.put(modules + "kernel/fs/9p/9p.ko.xz", DebFile.module("netfs,9pnet"));
         files.put(modules + "kernel/net/9p/9pnet_virtio.ko.xz", DebFile.module("9pnet"));
@@ -187,7 +187,7 @@ class StockGuestTest {
                 "linux-image-6.8.0-31-generic",
                 "kmod, linux-base (>= 4.5), linux-modules-6.8.0-31-generic",
                 ".zst",
-                Map.of("boot/vmlinuz-6.8.0-31-generic", bytes("kernel")));
+                Map.of("boot/vmlinuz-6.8.0-31-generic", DebFile.kernel("6.8.0-31-generic")));
         String modules = "lib/modules/6.8.0-31-generic/";
         publish(
                 "linux-modules-6.8.0-31-generic",
@@ -195,7 +195,7 @@ class StockGuestTest {
                 ".zst",
                 Map.of(
                         modules + "modules.builtin",
-                        bytes("kernel/drivers/virtio/virtio_pci.ko\n"),
+                        bytes(DebFile.BUILT_IN),
                         modules + "kernel/virtio_net.ko.zst",
                         DebFile.module("net_failover"),
                         modules + "kernel/net_failover.ko.zst",
@@ -205,6 +205,109 @@ class StockGuestTest {
         assertThat(guest.release()).isEqualTo("6.8.0-31-generic");
         assertThat(names(guest, StockModules.NETWORK))
                 .containsExactly("net_failover.ko", "virtio_net.ko");
+    }
+
+    /**
+     * Publishes the packages of Debian 14, with these files in those of the kernel and the list.
+     */
+    private void publishSplit(Map<String, byte[]> binary, Map<String, byte[]> base)
+            throws Exception {
+        publishBusybox();
+        publish("linux-image-cloud-amd64", "linux-image-%s (= 1.0)".formatted(SPLIT), "", Map.of());
+        publish(
+                "linux-image-" + SPLIT,
+                "linux-base-%1$s, linux-binary-%1$s, linux-modules-%1$s, kmod, a-virtual-one | kmod"
+                        .formatted(SPLIT),
+                "",
+                Map.of());
+        publish("kmod", "", "", Map.of("usr/bin/kmod", bytes("kmod")));
+        publish("linux-base-" + SPLIT, "", ".xz", base);
+        publish("linux-binary-" + SPLIT, "", "", binary);
+        publish(
+                "linux-modules-" + SPLIT,
+                "",
+                "",
+                Map.of(
+                        TREE + "kernel/virtio_net.ko.xz", DebFile.module("new_helper"),
+                        TREE + "kernel/new_helper.ko.xz", DebFile.module("")));
+    }
+
+    private void publishSplit() throws Exception {
+        publishSplit(
+                Map.of(TREE + "vmlinuz", DebFile.kernel(SPLIT)),
+                Map.of(TREE + "modules.builtin", bytes(DebFile.BUILT_IN)));
+    }
+
+    @Test
+    void debian14_kernelModulesAndListAreInThreePackages_andNoOtherIsDownloaded() throws Exception {
+        publishSplit();
+        StockGuest guest = obtain(StockGuest.Flavour.CLOUD);
+        assertThat(guest.release()).isEqualTo(SPLIT);
+        assertThat(guest.kernel()).hasBinaryContent(DebFile.kernel(SPLIT));
+        assertThat(guest.bootFile()).isRegularFile().isNotEqualTo(guest.kernel());
+        assertThat(names(guest, StockModules.NETWORK))
+                .containsExactly("new_helper.ko", "virtio_net.ko");
+        assertThat(progress).noneMatch(line -> line.contains("kmod"));
+    }
+
+    @Test
+    void namesThatTellNothing_areSearchedUntilTheKernelIsComplete() throws Exception {
+        publishBusybox();
+        publish("linux-image-cloud-amd64", "one, two", "", Map.of());
+        publish("one", "three, four, unneeded", "", Map.of("boot/memtest", new byte[4096]));
+        publish("two", "one", "", Map.of("opt/core", DebFile.kernel(SPLIT)));
+        publish("three", "", "", Map.of(TREE + "modules.builtin", bytes(DebFile.BUILT_IN)));
+        publish("four", "", "", Map.of(TREE + "virtio_net.ko", DebFile.module("")));
+        publish("unneeded", "", "", Map.of());
+        assertThat(names(obtain(StockGuest.Flavour.CLOUD), StockModules.NETWORK))
+                .containsExactly("virtio_net.ko");
+        assertThat(progress).noneMatch(line -> line.contains("unneeded"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "text, lack a kernel",
+        "truncated, cannot unpack Linux " + SPLIT,
+        "other release, lack the file modules.builtin of Linux 6.1",
+        "no list, lack the file modules.builtin",
+        "no bus, lack the driver virtio_pci"
+    })
+    void kernelThatCannotBoot_isRefused_andNotCached(String fault, String message)
+            throws Exception {
+        byte[] kernel =
+                switch (fault) {
+                    case "text" -> bytes("kernel");
+                    case "truncated" -> Arrays.copyOf(DebFile.kernel(SPLIT), 0x408);
+                    default -> DebFile.kernel(fault.equals("other release") ? "6.1" : SPLIT);
+                };
+        String list = fault.equals("no bus") ? "kernel/ext4.ko\n" : DebFile.BUILT_IN;
+        publishSplit(
+                Map.of(TREE + "vmlinuz", kernel),
+                fault.equals("no list") ? Map.of() : Map.of(TREE + "modules.builtin", bytes(list)));
+        assertNothingIsCached(message);
+    }
+
+    private void assertNothingIsCached(String message) throws IOException {
+        assertThatThrownBy(() -> obtain(StockGuest.Flavour.CLOUD))
+                .isInstanceOf(CommandException.class)
+                .hasMessageContaining(message)
+                .hasMessageContaining(AptSources.VARIABLE);
+        assertThat(folder.resolve("cache/debian" + sources().key()))
+                .isDirectoryNotContaining("glob:**/*{vmlinuz,modules,busybox,stock.}*");
+    }
+
+    @Test
+    void cachedKernelWithoutItsBuiltInDrivers_isReplaced_andIsNoFallback() throws Exception {
+        publishSplit();
+        StockGuest guest = obtain(StockGuest.Flavour.CLOUD);
+        Path index = guest.modules().resolve(StockModules.INDEX);
+        String broken = Files.readString(index).replace("=\n", "=-\n");
+        Files.writeString(index, broken);
+        assertThat(names(obtain(StockGuest.Flavour.CLOUD), StockModules.CONSOLE)).isEmpty();
+
+        Files.writeString(index, broken);
+        packages = new DebRepository(folder);
+        assertNothingIsCached("was not found");
     }
 
     @Test

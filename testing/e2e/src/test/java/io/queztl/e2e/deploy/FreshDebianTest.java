@@ -38,12 +38,15 @@ class FreshDebianTest {
                 .contains("downloading Maven (about 9 MB) from http://127.0.0.1:");
     }
 
+    /** The tools and the build are the host's: only the kernel's packages are of interest. */
+    @Test
+    void debianTesting_bootsItsKernel() throws Exception {
+        String commands = "JAVA_HOME=/srv/jdk /srv/checkout/queztl run --exec 'uname -s'";
+        assertThat(run("testing", commands, "Linux")).contains("downloading linux-");
+    }
+
     /** Boots a guest, and returns the messages of the launcher. */
     private String firstRun(String suite, String settings) throws Exception {
-        assumeThat(System.getProperty("user.name")).as("mounts need root").isEqualTo("root");
-        Prerequisites.require(Files.exists(Tool.find("mmdebstrap")), "mmdebstrap is not installed");
-        String root = folder.resolve(suite).toString();
-        Tool.run(SCRIPT, "create", root, suite);
         String commands =
                 """
                 set -e
@@ -56,12 +59,21 @@ class FreshDebianTest {
                 QUEZTL_FETCH_TOOLS=off ./queztl run --exec 'echo again'
                 """
                         .formatted(settings);
+        return run(suite, commands, "Linux", "again");
+    }
+
+    /** Runs commands as an ordinary user of a new system, and returns their messages. */
+    private String run(String suite, String commands, String... output) throws Exception {
+        assumeThat(System.getProperty("user.name")).as("mounts need root").isEqualTo("root");
+        Prerequisites.require(Files.exists(Tool.find("mmdebstrap")), "mmdebstrap is not installed");
+        String root = folder.resolve(suite).toString();
+        Tool.run(SCRIPT, "create", root, suite);
         Queztl.Result result =
                 Tool.result(
                         new ProcessBuilder(SCRIPT, "enter", root, "su", "user", "-c", commands));
         System.out.print(result.err());
         assertThat(result.status()).as(result.err()).isZero();
-        assertThat(result.out().lines()).containsExactly("Linux", "again");
+        assertThat(result.out().lines()).containsExactly(output);
         return result.err();
     }
 }
