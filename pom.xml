@@ -267,7 +267,7 @@
               <detectOfflineLinks>false</detectOfflineLinks>
               <bottom>Apache License 2.0</bottom>
               <additionalOptions>--no-fonts</additionalOptions>
-              <additionalJOptions><option>-J-XX:+UseSerialGC</option><option>-J-XX:TieredStopAtLevel=1</option></additionalJOptions>
+              <additionalJOptions><option>-J-Duser.language=en</option><option>-J-XX:+UseSerialGC</option><option>-J-XX:TieredStopAtLevel=1</option></additionalJOptions>
             </configuration>
             <executions><execution><goals><goal>jar</goal></goals></execution></executions>
           </plugin>

@@ -23,10 +23,10 @@ fail() {
     exit "$1"
 }
 
-# Runs a command with its output in the log, whose end is shown if the command fails.
+# Runs a command with its output in the log, whose errors are shown if the command fails.
 quietly() {
     "$@" >>"$log" 2>&1 </dev/null && return
-    tail -n 15 "$log" >&2
+    { grep -m 8 '^\[ERROR\]' "$log" || tail -n 12 "$log"; } >&2
     fail 4 "the release has failed in '$1'; $log has the whole output."
 }
 
@@ -38,11 +38,13 @@ maven() {
 pack() { tar --create --owner=0 --group=0 --numeric-owner --sort=name --mtime="@$SOURCE_DATE_EPOCH" "$@"; }
 
 make_maven() {
-    local profiles=release,stock
+    local projects profiles=release,stock
     [ -z "$key" ] || profiles+=,signed
-    maven deploy --threads 1C "-P$profiles" --projects frontends/junit,frontends/testcontainers,frontends/stock \
-        --also-make -Dmaven.install.skip=true "-Dgpg.keyname=$key" \
-        "-DaltDeploymentRepository=release::file://$work/maven"
+    # The stock kernel's module runs the launcher, whose jars the others must not replace meanwhile.
+    for projects in frontends/stock frontends/junit,frontends/testcontainers; do
+        maven deploy --threads 1C "-P$profiles" --projects $projects --also-make -Dmaven.install.skip=true \
+            ${key:+"-Dgpg.keyname=$key"} "-DaltDeploymentRepository=release::file://$work/maven"
+    done
     mv "$work/maven" "$new/maven"
     pack -C "$new/maven" -zf "$new/queztl-$version-maven.tar.gz" io
 }

@@ -13,6 +13,8 @@
   <properties>
     <!-- Tests with Testcontainers may run on older JVMs than the engine. -->
     <maven.compiler.release>17</maven.compiler.release>
+    <!-- For Javadoc: the only class is not public. -->
+    <show>package</show>
   </properties>
   <build>
     <resources>
