@@ -5,6 +5,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 umask 022
 export PATH=$PATH:/usr/sbin:/sbin
+. scripts/appliance-update.sh
 
 suite=trixie
 sources=$PWD/deploy/appliance
@@ -14,7 +15,7 @@ root=$work/root
 # The time of all files. The JVM accepts an AOT cache only if the jars' times are those of its training.
 time=1767225600
 
-version=$(date -u +%Y%m%d.%H%M%S)
+version=
 default_key=${XDG_DATA_HOME:-$HOME/.local/share}/queztl/appliance-key.pem
 key=$default_key
 out=$PWD/target/appliance
@@ -139,8 +140,8 @@ write_system() {
     chmod -R a+rX "$work/files"
     add_files "$work/files"
     openssl pkey -in "$key" -pubout -out "$root/usr/lib/queztl-appliance/update-key.pem"
-    sed -i -e "/^PRETTY_NAME=/c PRETTY_NAME=\"Queztl $version\"" \
-        -e "\$a IMAGE_ID=queztl\nIMAGE_VERSION=$version\nBUILD_ID=$uuid" "$root/usr/lib/os-release"
+    sed -i -e "/^PRETTY_NAME=/c PRETTY_NAME=\"Queztl $name\"" \
+        -e "\$a IMAGE_ID=queztl\nIMAGE_VERSION=$version\nQUEZTL_SYSTEM=\"$name\"\nBUILD_ID=$uuid" "$root/usr/lib/os-release"
     inside "$root" sh -ec 'systemd-sysusers
         systemctl preset-all
         systemctl mask getty.target ldconfig.service systemd-firstboot.service systemd-update-done.service systemd-sysusers.service \
@@ -192,13 +193,8 @@ write_installer() {
     write_disk "$out/queztl-installer.img" "$own"
 }
 
-size_and_sum() { echo "$(stat -c %s "$1") $(openssl dgst -sha256 -r <"$1" | cut -c -64)"; }
-
 write_update() {
-    local signature
-    printf '%s\n' 'queztl-update 1' "$version $uuid $(size_and_sum "$work/system") $(size_and_sum "$work/system.efi")" >"$work/update"
-    signature=$(openssl dgst -sha256 -sign "$key" "$work/update" | base64 -w 0)
-    cat - "$work/system" "$work/system.efi" <<<"$signature" >>"$work/update"
+    print_update "$key" "$version" "$name" "$uuid" "$work/system" "$work/system.efi" >"$work/update"
     mv "$work/update" "$out/queztl.update"
 }
 
@@ -213,6 +209,14 @@ while [ $# -gt 0 ]; do
     esac
     shift 2
 done
+# Machines order systems by 'version', and show 'name'.
+name=$version
+if [ -z "$version" ]; then
+    queztl=$(scripts/version.sh)
+    now=$(date -u +%Y%m%d.%H%M%S)
+    name=$queztl-$now
+    version=$(system_version "$queztl" "$now") || fail 2 "Queztl's version '$queztl' is not three numbers below 1000; add --version."
+fi
 [[ $version =~ ^[0-9][0-9a-z.]{0,27}$ ]] || fail 2 "invalid version '$version'; use a digit, and up to 27 more digits, small letters and dots."
 [ -z "$added" ] || [ -d "$added" ] || fail 2 "--add takes a folder, not '$added'."
 [ "$(uname -m)" = x86_64 ] || fail 4 "the appliance is built on x86-64 only."
@@ -239,7 +243,7 @@ cached kernel "$sources/initramfs" "$cache/debian/var/lib/dpkg/status"
 scripts/build.sh --if-needed
 cached queztl queztl scripts/{package,jdk,environment}.sh target/dist
 write_system
-say "writing the images of version $version ..."
+say "writing the images of version $name ..."
 write_kernel system.efi "$uuid"
 write_image
 write_installer

@@ -8,17 +8,39 @@ stored=/var/lib/queztl-appliance
 runtime=/run/queztl-appliance
 # The daemon writes this file.
 status=/run/queztl/status
-consoles=(/dev/tty1 /dev/ttyS0)
+consoles=(/dev/tty1 /dev/ttyS0 /dev/ttyS1)
 # shellcheck source=/dev/null
 . /usr/lib/os-release
+# Updates are ordered by the first, and users see the second.
 version=$IMAGE_VERSION
+version_name=$QUEZTL_SYSTEM
 
-# Prints lines on the screen and the serial port, either of which may be missing or stopped.
+# Prints lines on the screen and the serial ports, any of which may be missing or stopped.
 say() {
     local console
     for console in "${consoles[@]}"; do
+        # The kernel sets only the speed of its own console.
+        [[ $console != */ttyS1 ]] || timeout 10 stty -F "$console" 115200 2>/dev/null || continue
         printf '%s\n' "$@" | timeout 10 dd of="$console" conv=nocreat oflag=noctty status=none 2>/dev/null || true
     done
+}
+
+# Opens the consoles for 'read_answer'. A closed serial port would drop what is typed.
+open_consoles() {
+    local console input
+    inputs=()
+    for console in "${consoles[@]}"; do
+        if { exec {input}<"$console"; } 2>/dev/null; then inputs+=("$input"); fi
+    done
+}
+
+# Sets 'answer' to a line that has been typed on any console, or fails at once.
+read_answer() {
+    local input
+    for input in "${inputs[@]}"; do
+        if read -r -t 0 -u "$input" && read -r -t 5 -u "$input" answer 2>/dev/null; then return 0; fi
+    done
+    return 1
 }
 
 system_partition() { findmnt -no SOURCE /; }

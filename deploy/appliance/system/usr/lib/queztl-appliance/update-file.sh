@@ -10,7 +10,8 @@ read_header() {
     printf '%s\n' "$format" "$manifest" |
         openssl dgst -sha256 -verify "$1" -signature <(base64 -d <<<"$signature") >&2 ||
         refuse "the update's signature is wrong; build it with the --key of the installed image."
-    read -r new uuid system_bytes system_sum kernel_bytes kernel_sum _ <<<"$manifest"
+    read -r new uuid system_bytes system_sum kernel_bytes kernel_sum new_name _ <<<"$manifest"
+    new_name=${new_name:-$new}
 }
 
 # receive FILE BYTES SHA-256

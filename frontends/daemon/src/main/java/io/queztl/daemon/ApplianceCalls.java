@@ -6,6 +6,7 @@ import io.queztl.api.appliance.CommandOutput;
 import io.queztl.api.control.VmStream;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.QueztlVersion;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.node.appliance.Maintenance;
 import io.queztl.node.appliance.SystemRequest;
@@ -77,7 +78,8 @@ final class ApplianceCalls implements ApplianceService {
                 own().state(),
                 trial,
                 facts.get("next"),
-                trial ? null : facts.get("tried"));
+                trial ? null : facts.get("tried"),
+                QueztlVersion.TEXT);
     }
 
     @Override

@@ -3,6 +3,7 @@ package io.queztl.cli.appliance;
 import io.queztl.api.appliance.ApplianceService;
 import io.queztl.api.appliance.ApplianceStatus;
 import io.queztl.api.appliance.CommandOutput;
+import io.queztl.api.appliance.SystemVersion;
 import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.cluster.NodeInfo;
 import io.queztl.api.rpc.RpcJson;
@@ -117,8 +118,8 @@ public final class ApplianceCommands extends CommandGroup {
                                 .left("VERSION", 16)
                                 .left("UPDATE", 8)
                                 .apart("STATE");
-                all.forEach(
-                        each -> table.add(each.node(), each.version(), update(each), each.state()));
+                all.forEach(each ->
+                        table.add(each.node(), each.versionName(), update(each), each.state()));
                 table.print(io.lines());
             }
             return ExitStatus.OK;
@@ -133,15 +134,15 @@ public final class ApplianceCommands extends CommandGroup {
             } catch (IOException | CommandException e) {
                 problem = String.valueOf(e.getMessage());
             }
-            return new ApplianceStatus(node.name(), "", "", problem, false, null, null);
+            return new ApplianceStatus(node.name(), "", "", problem, false, null, null, null);
         }
 
         private static String update(ApplianceStatus status) {
             if (status.next() != null) {
-                return status.next() + " at the next boot";
+                return SystemVersion.name(status.next(), null) + " at the next boot";
             }
             if (status.failed() != null) {
-                return status.failed() + " has failed";
+                return SystemVersion.name(status.failed(), null) + " has failed";
             }
             return status.trial() ? "on trial" : "-";
         }

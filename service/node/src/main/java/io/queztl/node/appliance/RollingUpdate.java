@@ -84,7 +84,7 @@ public final class RollingUpdate {
                     "%s runs version %s%s"
                             .formatted(
                                     name,
-                                    file.version(),
+                                    file.name(),
                                     isDrained(name) ? ", and stays drained" : ""));
         }
     }
@@ -149,7 +149,7 @@ public final class RollingUpdate {
         if (!after.version().equals(file.version())) {
             problems.addFirst(
                     "version %s did not become ready, so %s runs again; 'queztl appliance log' may have the reason."
-                            .formatted(file.version(), after.version()));
+                            .formatted(file.name(), after.versionName()));
         }
         if (!problems.isEmpty()) {
             throw new CommandException(ErrorCode.CONFLICT, String.join(" ", problems));

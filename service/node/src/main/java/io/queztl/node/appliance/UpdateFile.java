@@ -1,6 +1,7 @@
 package io.queztl.node.appliance;
 
 import io.queztl.api.appliance.ApplianceService;
+import io.queztl.api.appliance.SystemVersion;
 import io.queztl.api.control.ExecFrames;
 import io.queztl.api.control.VmStream;
 import io.queztl.base.CommandException;
@@ -12,15 +13,22 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** An update on the client's disk. Only the node verifies it. */
-public record UpdateFile(Path path, String version) {
-    private static final Pattern HEADER = Pattern.compile("queztl-update [0-9]+\n([0-9a-z.]+) ");
-    private static final int HEADER_BYTES = 64;
+/**
+ * An update on the client's disk. Only the node verifies it.
+ *
+ * @param version its {@link SystemVersion}
+ * @param name what users see for that
+ */
+public record UpdateFile(Path path, String version, String name) {
+    private static final Pattern HEADER =
+            Pattern.compile("queztl-update [0-9]+\n([0-9a-z.]+) (?:(?:[!-~]+ ){5}([!-~]+))?");
+    private static final int HEADER_BYTES = 1100;
     private static final int REPORT_BYTES = 100 << 20;
 
     /** Reads the version of a file. */
@@ -30,7 +38,10 @@ public record UpdateFile(Path path, String version) {
                     HEADER.matcher(
                             new String(in.readNBytes(HEADER_BYTES), StandardCharsets.ISO_8859_1));
             if (header.lookingAt() && Files.isRegularFile(path)) {
-                return new UpdateFile(path, header.group(1));
+                return new UpdateFile(
+                        path,
+                        header.group(1),
+                        Objects.requireNonNullElse(header.group(2), header.group(1)));
             }
         } catch (IOException e) {
             throw CommandException.usage(
