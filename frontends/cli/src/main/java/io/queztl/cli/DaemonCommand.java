@@ -7,6 +7,7 @@ import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.NameCache;
+import io.queztl.base.process.OpenJars;
 import io.queztl.base.tls.PemKeys;
 import io.queztl.base.tls.ServerCertificate;
 import io.queztl.linux.Terminal;
@@ -109,6 +110,7 @@ public final class DaemonCommand implements Callable<Integer> {
             return ExitStatus.OK;
         }
         NameCache.shorten();
+        OpenJars.holdSoon();
         DaemonService daemon =
                 ServiceLoader.load(DaemonService.class)
                         .findFirst()

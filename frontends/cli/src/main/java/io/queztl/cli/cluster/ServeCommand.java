@@ -8,6 +8,7 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.Durations;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.NameCache;
+import io.queztl.base.process.OpenJars;
 import io.queztl.base.process.ShutdownHook;
 import io.queztl.linux.Reasons;
 import io.queztl.node.serve.ServeOptions;
@@ -103,6 +104,7 @@ final class ServeCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException, InterruptedException {
         NameCache.shorten();
+        OpenJars.holdSoon();
         ServeOptions options = options();
         requireSameMember(options);
         // The daemon and the VMs' processes do not get the secret.

@@ -67,6 +67,7 @@ public final class NodesPart implements ClusterPart, NodeLending {
         ClusterState state = cluster.store().current();
         List<Candidate> fit = new ArrayList<>();
         List<String> unfit = new ArrayList<>();
+        String advice = "add members, or use a smaller --nodes";
         for (String name : new TreeSet<>(state.members().keySet())) {
             if (name.equals(cluster.self())) {
                 continue;
@@ -78,6 +79,9 @@ public final class NodesPart implements ClusterPart, NodeLending {
                 unfit.add("'%s' is drained".formatted(name));
             } else if (!health.version().equals(QueztlVersion.TEXT)) {
                 unfit.add("'%s' has Queztl %s".formatted(name, health.version()));
+                advice =
+                        "all nodes of one VM need the same Queztl, which is %s here: finish the upgrade, or use a smaller --nodes"
+                                .formatted(QueztlVersion.TEXT);
             } else if (health.freeMemoryBytes() < memoryBytes) {
                 unfit.add(
                         "'%s' has %dM free of the %dM that a node needs"
@@ -90,11 +94,12 @@ public final class NodesPart implements ClusterPart, NodeLending {
         if (fit.size() < count) {
             throw new CommandException(
                     ErrorCode.CONFLICT,
-                    "the VM needs %d nodes, and the cluster has %d for it%s; add members, or use a smaller --nodes."
+                    "the VM needs %d nodes, and the cluster has %d for it%s; %s."
                             .formatted(
                                     count + 1,
                                     fit.size() + 1,
-                                    unfit.isEmpty() ? "" : " (" + String.join(", ", unfit) + ")"));
+                                    unfit.isEmpty() ? "" : " (" + String.join(", ", unfit) + ")",
+                                    advice));
         }
         fit.sort(Comparator.comparingLong(Candidate::freeBytes).reversed());
         return fit.stream().limit(count).map(Candidate::name).sorted().toList();

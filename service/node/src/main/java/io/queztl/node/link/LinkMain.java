@@ -5,6 +5,7 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
 import io.queztl.base.process.NameCache;
+import io.queztl.base.process.OpenJars;
 import io.queztl.base.tls.Identity;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.Terminal;
@@ -54,6 +55,7 @@ public final class LinkMain {
         });
         Terminal.leaveSession();
         NameCache.shorten();
+        OpenJars.holdSoon();
         try {
             new LinkMain(new Home(System.getenv())).run();
             System.exit(0);
