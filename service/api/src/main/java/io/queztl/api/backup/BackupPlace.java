@@ -48,7 +48,7 @@ public record BackupPlace(String location, Map<String, String> variables) {
         }
         Map<String, String> variables = new HashMap<>(home.environment());
         variables.keySet().removeIf(name -> !isForRestic(name));
-        variables.replaceAll((name, value) -> name.endsWith("_FILE") ? absolute(value) : value);
+        variables.replaceAll(FileVariables::absolute);
         return new BackupPlace(RESTIC + absolute(text.substring(RESTIC.length())), variables);
     }
 

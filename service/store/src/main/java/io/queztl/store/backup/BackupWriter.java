@@ -170,7 +170,9 @@ public final class BackupWriter implements Closeable {
         }
         Manifest manifest = new Manifest(id, taken, state, vm, configuration, sizes, added);
         String name = Repository.name(subject, taken);
-        Files.write(repository.storage.draft(name + Repository.MANIFEST), manifest.encode());
+        byte[] encoded = manifest.encode();
+        Repository.checkManifestSize(name, encoded.length);
+        Files.write(repository.storage.draft(name + Repository.MANIFEST), encoded);
         repository.pulse.beat();
         mayBeCommitted = true;
         repository.storage.publish(name + Repository.MANIFEST);

@@ -120,8 +120,23 @@ public final class Repository implements Closeable {
 
     String text(String name) throws IOException {
         require(name);
-        try (InputStream in = Files.newInputStream(storage.fetch(name + MANIFEST))) {
-            return new String(in.readNBytes(MAX_MANIFEST), StandardCharsets.UTF_8);
+        Path file = storage.fetch(name + MANIFEST);
+        long bytes = Files.size(file);
+        checkManifestSize(name, bytes);
+        try (InputStream in = Files.newInputStream(file)) {
+            return new String(in.readNBytes((int) bytes), StandardCharsets.UTF_8);
+        }
+    }
+
+    /** Refuses a manifest that is too large to be read. */
+    static void checkManifestSize(String name, long bytes) throws IOException {
+        if (bytes > MAX_MANIFEST) {
+            throw new IOException(
+                    "%s has %d MiB, but the limit for a manifest is %d MiB"
+                            .formatted(
+                                    name + MANIFEST,
+                                    Math.ceilDiv(bytes, 1 << 20),
+                                    MAX_MANIFEST >> 20));
         }
     }
 

@@ -14,11 +14,13 @@ import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.DeltaSender;
 import io.queztl.store.vm.VmMetadata;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Comparator;
@@ -296,5 +298,24 @@ class RepositoryTest {
                 .containsExactlyInAnyOrder(
                         "02-04T12", "02-04T00", "02-03T12", "02-01T12", "01-31T12");
         assertThatThrownBy(() -> new Retention(0, 0, 0, 0)).isInstanceOf(CommandException.class);
+    }
+
+    @Test
+    void manifestBeyondTheLimit_isRefusedByItsSize_andKeepsItsPacks() throws IOException {
+        String large = backUp(open()).name();
+        String other = backUp(open()).name();
+        try (RandomAccessFile file =
+                new RandomAccessFile(place.resolve(large + Repository.MANIFEST).toFile(), "rw")) {
+            file.setLength(3L << 30);
+        }
+        String reason = large + ".backup has 3072 MiB, but the limit for a manifest is 64 MiB";
+        int before = files().size();
+        List<String> warnings = new ArrayList<>();
+        try (Repository repository = open()) {
+            assertThat(repository.describe(large, false).damaged()).isEqualTo(reason);
+            new Pruner(repository).delete(List.of(other), warnings::add);
+        }
+        assertThat(warnings).singleElement().asString().endsWith(reason);
+        assertThat(files()).hasSize(before - 1);
     }
 }
