@@ -30,6 +30,7 @@ enum {
     KERNEL = 4096,
     ON_REQUEST = 8192,
     CONTROL = 16384,
+    FOLLOW = 32768,
 };
 
 /* The broker's descriptors when it starts. */

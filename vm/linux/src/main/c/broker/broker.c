@@ -5,7 +5,7 @@
  *   queztl-broker PID LOG
  *
  * The process is hostile. It passes descriptors instead of paths, and the kernel tells where they
- * are, so no symbolic link or ".." is ever followed here.
+ * are, so no symbolic link or ".." of its choice is ever followed here.
  */
 #include "clients.h"
 #include "helper.h"
@@ -66,6 +66,12 @@ static int locate(struct place *place, int descriptor, const char *name)
     return 1;
 }
 
+static int is_readable(const struct place *place)
+{
+    if (S_ISDIR(place->status.st_mode)) return place->rights & (READ | LIST);
+    return place->rights & READ || (S_ISREG(place->status.st_mode) && is_followed(place->path));
+}
+
 /* A hard link must not make an image or another snapshot writable. */
 static int is_writable(const struct place *place)
 {
@@ -117,7 +123,7 @@ static int is_stale(const struct place *place)
 static long open_file(const struct place *place, int flags)
 {
     int reads = (flags & O_ACCMODE) != O_WRONLY, writes = flags & (O_ACCMODE | O_TRUNC);
-    if (reads && !(place->rights & (S_ISDIR(place->status.st_mode) ? READ | LIST : READ))) return REFUSED;
+    if (reads && !is_readable(place)) return REFUSED;
     if (writes && !is_writable(place)) return REFUSED;
     long file = SYS(open, place->handle, flags | O_NONBLOCK | O_NOCTTY);
     SYS(fcntl, file, F_SETFL, flags);

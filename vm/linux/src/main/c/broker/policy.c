@@ -3,6 +3,8 @@
 
 #define MAX_RULES 8192
 #define MAX_OWNED 16384
+#define MAX_FOLLOWED 16
+#define MAX_LINKS 40
 
 struct rule {
     int rights;
@@ -21,6 +23,8 @@ static int rule_count;
 static struct identity owned[MAX_OWNED];
 static int owned_count;
 static const char *grants;
+static const char *followed[MAX_FOLLOWED];
+static int followed_count;
 
 static int identify(const char *path, struct identity *file)
 {
@@ -128,10 +132,11 @@ long read_rules(void)
     for (const char *at = texts; at < texts + texts_used;) {
         struct rule rule;
         at = parse(at, &rule);
-        if (rule_count == MAX_RULES) return -E2BIG;
+        if (rule_count == MAX_RULES || followed_count == MAX_FOLLOWED) return -E2BIG;
         if (rule.rights & OWN) owns(&rule, 1);
         if (rule.rights & GRANTS) grants = rule.base;
-        if (!(rule.rights & KERNEL)) rules[rule_count++] = rule;
+        if (rule.rights & FOLLOW) followed[followed_count++] = rule.base;
+        if (!(rule.rights & (KERNEL | FOLLOW))) rules[rule_count++] = rule;
     }
     return 0;
 }
@@ -182,6 +187,53 @@ int rights_at(const char *path, int granted)
         if (!(rules[i].rights & ON_REQUEST) || rights & ON_REQUEST) rights |= apply(&rules[i], path);
     }
     return rights;
+}
+
+static int is_same(const char *one, const char *other)
+{
+    while (*one && *one == *other) one++, other++;
+    return *one == *other;
+}
+
+/* Resolves an absolute name as the kernel does, but follows no link that the process could have made. */
+static int resolves_to(const char *name, const char *path)
+{
+    static char done[PATH_BYTES], rest[PATH_MAX], target[PATH_MAX];
+    if (next_text(name) - name > PATH_MAX) return 0;
+    put_text(rest, name);
+    char *end = done;
+    int links = 0;
+    for (const char *at = rest; *at;) {
+        char *parent = end;
+        for (*end++ = '/'; *at == '/';) at++;
+        while (*at && *at != '/' && end < done + PATH_MAX) *end++ = *at++;
+        if (end >= done + PATH_MAX) return 0;
+        *end = 0;
+        if (is_same(parent, "/") || is_same(parent, "/.")) {
+            end = parent;
+        } else if (is_same(parent, "/..")) {
+            for (end = parent; end > done && *--end != '/';) continue;
+        } else {
+            long bytes = SYS(readlink, done, target, PATH_MAX);
+            if (bytes == -EINVAL) continue;
+            if (bytes <= 0 || bytes + (next_text(at) - at) > PATH_MAX || ++links > MAX_LINKS) return 0;
+            if (rights_at(done, 0) & (WRITE | CREATE)) return 0;
+            put_text(target + bytes, at);
+            put_text(rest, target);
+            at = rest;
+            end = *target == '/' ? done : parent;
+        }
+    }
+    *end = 0;
+    return is_same(done, path);
+}
+
+int is_followed(const char *path)
+{
+    for (int i = 0; i < followed_count; i++) {
+        if (resolves_to(followed[i], path)) return 1;
+    }
+    return 0;
 }
 
 int is_control(const char *address)

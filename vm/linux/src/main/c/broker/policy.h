@@ -20,6 +20,9 @@ long read_rules(void);
 /* Returns the rights at a path; with 'granted', also those that clients grant at this moment. */
 int rights_at(const char *path, int granted);
 
+/* Whether a rule with FOLLOW names this path now, directly or by symbolic links. */
+int is_followed(const char *path);
+
 /* Whether a socket that was bound with this address is the control socket. */
 int is_control(const char *address);
 

@@ -69,7 +69,7 @@ public final class AccessRules {
      */
     public static final int ON_REQUEST = 8192;
 
-    private static final int KERNEL = 4096, CONTROL = 16384;
+    private static final int KERNEL = 4096, CONTROL = 16384, FOLLOW = 32768;
 
     private final ByteArrayOutputStream encoded = new ByteArrayOutputStream(8192);
     private final Map<Path, Path> resolved = new HashMap<>();
@@ -96,6 +96,14 @@ public final class AccessRules {
         return absolute.getParent() instanceof Path folder
                 ? allow(rights, folder, absolute.getFileName() + suffix)
                 : this;
+    }
+
+    /**
+     * Lets the process read the regular file that a name leads to when it is opened. The broker
+     * resolves the name each time, but follows no symbolic link where the process may write.
+     */
+    public AccessRules allowReadingByName(Path file) {
+        return add(FOLLOW, bytes(file.toAbsolutePath()), "");
     }
 
     /**

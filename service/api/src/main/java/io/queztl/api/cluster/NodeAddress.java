@@ -1,7 +1,9 @@
 package io.queztl.api.cluster;
 
 import io.queztl.base.CommandException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.UnknownHostException;
 import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -42,6 +44,19 @@ public record NodeAddress(String host, int port) {
         return new NodeAddress(
                 Objects.requireNonNullElse(form.group(1), form.group(2)),
                 form.group(3) == null ? DEFAULT_PORT : Integer.parseInt(form.group(3)));
+    }
+
+    /**
+     * Resolves a host name for a runner on this host, whose C library cannot read a {@code
+     * resolv.conf} or {@code hosts} that was replaced after it was confined. An unknown name is
+     * returned unchanged, for the runner to report.
+     */
+    public static String resolveForRunner(String host) {
+        try {
+            return InetAddress.getByName(host).getHostAddress();
+        } catch (UnknownHostException e) {
+            return host;
+        }
     }
 
     /** Resolves the address for calls between daemons. */

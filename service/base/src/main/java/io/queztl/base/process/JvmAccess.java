@@ -29,7 +29,6 @@ final class JvmAccess {
         "/dev/random",
         "/dev/urandom",
         "/etc/ld.so.cache",
-        "/etc/localtime",
         "/etc/nsswitch.conf",
         "/etc/host.conf",
         "/etc/gai.conf",
@@ -38,8 +37,8 @@ final class JvmAccess {
         "/run/systemd/resolve"
     };
 
-    /** These are replaced while VMs run. */
-    private static final String[] RESOLVER = {"/etc/resolv.conf", "/etc/hosts"};
+    /** These are replaced while VMs run, and may be or become symbolic links. */
+    private static final String[] REPLACED = {"/etc/resolv.conf", "/etc/hosts", "/etc/localtime"};
 
     private static final String BOOT_PATH = "-Xbootclasspath/a:";
     private static final String AOT_RECORDING = "-XX:AOTConfiguration=";
@@ -52,8 +51,8 @@ final class JvmAccess {
         for (String path : SYSTEM) {
             rules.allowDirectly(READ, Path.of(path));
         }
-        for (String path : RESOLVER) {
-            rules.allowDirectly(READ, Path.of(path)).allow(READ, Path.of(path));
+        for (String path : REPLACED) {
+            rules.allowDirectly(READ, Path.of(path)).allowReadingByName(Path.of(path));
         }
         rules.allow(READ, Path.of("/etc"), "java*", "crypto-policies", "timezone", "machine-id");
         rules.allowDirectly(CHANGE, Path.of("/dev/null"));
@@ -69,7 +68,7 @@ final class JvmAccess {
             }
         }
         for (Path path : paths(System.getProperty("jdk.net.hosts.file"))) {
-            rules.allow(READ, path);
+            rules.allowReadingByName(path);
         }
         for (Path path : paths(home.environment().get("LD_LIBRARY_PATH"))) {
             rules.allowDirectly(READ, path);

@@ -39,7 +39,8 @@ public final class GpuPart implements ClusterPart, GpuLending {
     @Override
     public Loan borrow(String node, long memoryBytes) throws IOException {
         if (!node.equals(cluster.self())) {
-            return cluster.peers().service(node, GpuLending.class).borrow(node, memoryBytes);
+            Loan loan = cluster.peers().service(node, GpuLending.class).borrow(node, memoryBytes);
+            return new Loan(NodeAddress.resolveForRunner(loan.host()), loan.port(), loan.key());
         }
         NodeAddress address = processes.address();
         Terms terms = new Terms(address, Identity.generate().encode(), memoryBytes);

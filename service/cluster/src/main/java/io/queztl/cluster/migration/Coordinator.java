@@ -6,6 +6,7 @@ import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.cluster.MigrationProgress;
 import io.queztl.api.cluster.MigrationResult;
 import io.queztl.api.cluster.MigrationTicket;
+import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.migration.MigrationStatus;
 import io.queztl.api.migration.RunnerDescription;
 import io.queztl.api.migration.SendRequest;
@@ -259,7 +260,7 @@ final class Coordinator {
         List<String> volumes = plan.folderVolumes();
         int port = peer.receive(migration, ticket, plan.paths(destination));
         reach("daemon-prepared");
-        String host = cluster.store().current().member(target).address().host();
+        String host = NodeAddress.resolveForRunner(cluster.store().current().member(target).address().host());
         synchronized (this) {
             release(migration);
             endpoint.send(

@@ -10,6 +10,7 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.ProcessText;
 import io.queztl.node.LocalNode;
 import io.queztl.store.snapshot.SnapshotStore;
+import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -57,6 +58,12 @@ public record OwnFolders(Path folder, List<String> launcher) {
         Queztl.Result result = run(arguments);
         assertThat(result.err()).startsWith("queztl: ").contains(words).hasLineCount(1);
         assertThat(result.status()).as(result.err()).isEqualTo(status);
+    }
+
+    /** Returns the process id of a running persistent VM. */
+    public long pid(String vm) throws IOException {
+        Path run = folder.resolve("queztl/vms/names").resolve(vm).resolve("run.json");
+        return Long.parseLong(Files.readString(run).replaceFirst("(?s).*\"pid\"\\D+(\\d+).*", "$1"));
     }
 
     /** Where a snapshot is. */

@@ -1,19 +1,14 @@
 package io.queztl.devices.net.user;
 
 import io.queztl.devices.net.IpAddress;
-import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.FileTime;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -23,7 +18,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class HostNames {
     private static final long CHECK_NANOS = 2_000_000_000L;
-    private static final long MAX_FILE = 1 << 20;
     private static final int MAX_RESOLVERS = 3; // as resolv.conf(5)
     private static final int DNS_PORT = 53;
 
@@ -31,48 +25,8 @@ final class HostNames {
     private static final Pattern DOMAIN =
             Pattern.compile("(?=.{1,254}$)[A-Za-z0-9_-]{1,63}(\\.[A-Za-z0-9_-]{1,63})*\\.?");
 
-    /** A file of lines, and when it was last looked at. */
-    private static final class Watched {
-        final Path path;
-        boolean looked;
-        long lookedAt;
-        @Nullable FileTime modified;
-
-        Watched(Path path) {
-            this.path = path;
-        }
-
-        void whenChanged(Consumer<List<String>> reader) {
-            long now = System.nanoTime();
-            if (looked && now - lookedAt < CHECK_NANOS) {
-                return;
-            }
-            lookedAt = now;
-            try {
-                FileTime time = Files.getLastModifiedTime(path);
-                if (!looked || !time.equals(modified)) {
-                    modified = time;
-                    boolean tooLong = Files.size(path) > MAX_FILE;
-                    reader.accept(
-                            tooLong
-                                    ? List.of()
-                                    : Files.readAllLines(path, StandardCharsets.ISO_8859_1));
-                }
-            } catch (IOException e) {
-                modified = null;
-                reader.accept(List.of());
-            }
-            looked = true;
-        }
-
-        /** Has it read again at the next look, changed or not. */
-        void again() {
-            modified = null;
-        }
-    }
-
-    private final Watched resolvConf;
-    private final Watched hosts;
+    private final WatchedFile resolvConf;
+    private final WatchedFile hosts;
     private final List<InetSocketAddress> fixed;
     private List<InetSocketAddress> resolvers = List.of();
     private List<String> domains = List.of();
@@ -82,8 +36,8 @@ final class HostNames {
      * @param fixed resolvers to take instead of those of the file, if there are any
      */
     HostNames(Path resolvConf, Path hosts, List<InetSocketAddress> fixed) {
-        this.resolvConf = new Watched(resolvConf);
-        this.hosts = new Watched(hosts);
+        this.resolvConf = new WatchedFile(resolvConf, CHECK_NANOS);
+        this.hosts = new WatchedFile(hosts, CHECK_NANOS);
         this.fixed = fixed;
     }
 
