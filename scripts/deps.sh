@@ -90,6 +90,7 @@ rest /usr/lib/python3/dist-packages/docker python3-docker
 rest umoci umoci
 rest setcap libcap2-bin
 rest restic restic
+rest bindfs bindfs
 long zsh zsh
 long fish fish
 long npm npm

@@ -92,6 +92,8 @@ public final class Doctor {
                     Files.isWritable(data) ? State.GOOD : State.LACKING,
                     "stored VMs",
                     (Files.isWritable(data) ? "in " : "cannot write to ") + data);
+            findings.add(HoleFindings.ofData(data));
+            findings.add(HoleFindings.ofCache(cache));
             add(State.GOOD, "sockets", "in " + RuntimeFolder.of(home).path());
         } catch (IOException | CommandException e) {
             add(State.BAD, "folders", String.valueOf(e.getMessage()).replaceFirst("[.]$", ""));

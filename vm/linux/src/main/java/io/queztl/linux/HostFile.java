@@ -1,11 +1,15 @@
 package io.queztl.linux;
 
+import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.FunctionDescriptor;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.lang.invoke.MethodHandle;
 import java.lang.invoke.MethodHandles;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
@@ -113,6 +117,11 @@ public final class HostFile implements AutoCloseable {
     private final int descriptor;
     private final AtomicInteger users = new AtomicInteger();
 
+    /** The file's name until its {@link DataMap} has been looked for; null if it can have none. */
+    private volatile @Nullable String mapName;
+
+    private volatile @Nullable DataMap map;
+
     private HostFile(int descriptor) {
         this.descriptor = descriptor;
     }
@@ -130,8 +139,16 @@ public final class HostFile implements AutoCloseable {
     public static HostFile open(String path, boolean readOnly) {
         try (Arena arena = Arena.ofConfined()) {
             int flags = (readOnly ? 0 : O_RDWR) | O_CLOEXEC;
-            return new HostFile((int) OPEN.call(arena.allocateFrom(path).address(), flags));
+            HostFile file =
+                    new HostFile((int) OPEN.call(arena.allocateFrom(path).address(), flags));
+            return readOnly ? file.withMapOf(path) : file;
         }
+    }
+
+    /** Lets a file that is open only for reading use the {@link DataMap} beside its path. */
+    public HostFile withMapOf(String path) {
+        mapName = path;
+        return this;
     }
 
     /** Takes over a descriptor. */
@@ -285,14 +302,67 @@ public final class HostFile implements AutoCloseable {
      * @return the position itself if the file system cannot tell, -1 if holes are all that follows
      */
     public long nextData(long position) {
+        if (map() instanceof DataMap known) {
+            return position < length() ? known.nextData(position) : -1;
+        }
         long found = seek(position, SEEK_DATA);
         return found >= 0 ? found : found == -ENXIO ? -1 : position;
     }
 
     /** Returns the start of the next hole or the end of the file; {@code position} if unknown. */
     public long nextHole(long position) {
+        if (map() instanceof DataMap known) {
+            long end = length();
+            return position < end ? Math.min(end, known.nextHole(position)) : position;
+        }
         long found = seek(position, SEEK_HOLE);
         return found >= 0 ? found : position;
+    }
+
+    /** Whether the file system reports a hole in this file. Some never do. */
+    public boolean reportsHoles() {
+        long hole = seek(0, SEEK_HOLE);
+        return hole >= 0 && hole < length();
+    }
+
+    private @Nullable DataMap map() {
+        if (mapName instanceof String path) {
+            if (seek(0, SEEK_END) >= DataMap.MIN_FILE_BYTES && !reportsHoles()) {
+                map = readMap(path);
+            }
+            mapName = null;
+        }
+        return map;
+    }
+
+    /** Judges the map by the open file, since another one may have taken the name. */
+    private @Nullable DataMap readMap(String path) {
+        try {
+            return DataMap.read(
+                    Path.of(path),
+                    Files.readAttributes(Path.of(procPath()), BasicFileAttributes.class));
+        } catch (IOException e) {
+            return null;
+        }
+    }
+
+    /** Returns the bytes of the file that are not holes. */
+    public long dataBytes() {
+        if (!reportsHoles()) {
+            acquire();
+            try {
+                return Math.min(length(), FileCalls.status(descriptor).blocks() * 512);
+            } finally {
+                release();
+            }
+        }
+        long bytes = 0;
+        for (long at = nextData(0), hole;
+                at >= 0 && (hole = nextHole(at)) > at;
+                at = nextData(hole)) {
+            bytes += hole - at;
+        }
+        return bytes;
     }
 
     /**

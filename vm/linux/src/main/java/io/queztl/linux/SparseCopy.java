@@ -1,7 +1,10 @@
 package io.queztl.linux;
 
+import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.nio.file.Files;
+import java.nio.file.Path;
 
 /** Reads and copies files that are mostly holes, or zeros. */
 public final class SparseCopy {
@@ -42,6 +45,28 @@ public final class SparseCopy {
                     written[0] += pages.byteSize();
                 });
         return written[0];
+    }
+
+    /** Copies a file that does not change to a new one, with its holes and modification time. */
+    public static void copyFile(Path file, Path copy) throws IOException {
+        Files.createFile(copy);
+        DataMap map = new DataMap();
+        try (HostFile from = HostFile.open(file.toString(), true);
+                HostFile to = HostFile.open(copy.toString(), false)) {
+            to.setLength(from.length());
+            read(
+                    from,
+                    0,
+                    from.length(),
+                    (position, pages) -> {
+                        to.writeAll(position, pages);
+                        map.add(position, pages.byteSize());
+                    });
+        } catch (LinuxException e) {
+            throw new IOException(e.getMessage(), e);
+        }
+        Files.setLastModifiedTime(copy, Files.getLastModifiedTime(file));
+        map.store(copy);
     }
 
     /**

@@ -19,6 +19,7 @@ import io.queztl.cluster.content.GuestPart;
 import io.queztl.cluster.migration.FolderSurvey;
 import io.queztl.guests.oci.RootDisk;
 import io.queztl.images.disk.ImageFormat;
+import io.queztl.linux.DataMap;
 import io.queztl.linux.DurableFiles;
 import io.queztl.node.VmDamage;
 import io.queztl.node.VmRegistry;
@@ -149,16 +150,22 @@ final class VmRestore implements AutoCloseable {
             requireValid(FileNames.isPlain(each.getKey()));
             Manifest.Fixed fixed = each.getValue();
             Path file = withParents(folder.resolve(each.getKey()));
-            PartFile.write(
-                    new Checkpoint.Target(
-                            Checkpoint.Kind.FILE, each.getKey(), ImageFormat.RAW, null, Map.of()),
-                    new StreamReader(repository, fixed.data(), fixed.size()),
-                    file);
+            DataMap written =
+                    PartFile.write(
+                            new Checkpoint.Target(
+                                    Checkpoint.Kind.FILE,
+                                    each.getKey(),
+                                    ImageFormat.RAW,
+                                    null,
+                                    Map.of()),
+                            new StreamReader(repository, fixed.data(), fixed.size()),
+                            file);
             if (fixed.executable()) {
                 Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rwx------"));
             }
             Files.setLastModifiedTime(
                     file, FileTime.from(fixed.content().modifiedNanos(), TimeUnit.NANOSECONDS));
+            written.store(file);
         }
     }
 

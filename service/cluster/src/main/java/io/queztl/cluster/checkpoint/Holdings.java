@@ -4,6 +4,7 @@ import io.queztl.base.DebugLog;
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
+import io.queztl.linux.DataMap;
 import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.CheckpointCopy;
 import io.queztl.store.checkpoint.CopyUpdate;
@@ -82,7 +83,10 @@ final class Holdings implements AutoCloseable {
     /** Commits an update. Links keep its unchanging files from being collected. */
     void commit(String vm, CopyUpdate update, Checkpoint next) throws IOException {
         Set<Path> needed = new HashSet<>();
-        next.contents().values().forEach(content -> needed.add(link(vm, content)));
+        for (Content content : next.contents().values()) {
+            needed.add(link(vm, content));
+            needed.add(DataMap.beside(link(vm, content)));
+        }
         update.commit(
                 () -> {
                     for (Content content : next.contents().values()) {

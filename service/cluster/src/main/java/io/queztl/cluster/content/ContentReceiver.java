@@ -108,7 +108,7 @@ public final class ContentReceiver implements ContentPeer {
         Set<String> names = files.stream().map(Content::digest).collect(Collectors.toSet());
         Path work = store.workFolder();
         return new Download(
-                TreeReceiver.ofFiles(work, names::contains),
+                TreeReceiver.ofContent(work, names::contains),
                 () -> {
                     for (Content file : files) {
                         store.add(work.resolve(file.digest()), file);

@@ -10,6 +10,7 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.cluster.member.Cluster;
+import io.queztl.linux.DataMap;
 import io.queztl.linux.DurableFiles;
 import io.queztl.store.snapshot.SnapshotStore;
 import io.queztl.store.transfer.Content;
@@ -142,7 +143,8 @@ public final class DataMoves implements DataPeer {
         SnapshotStore.Place sent = SnapshotStore.Place.of(folder);
         Map<String, Path> files = new TreeMap<>();
         try (Stream<Path> all = Files.list(folder)) {
-            all.forEach(file -> files.put(String.valueOf(file.getFileName()), file));
+            all.filter(file -> !DataMap.isMap(file))
+                    .forEach(file -> files.put(String.valueOf(file.getFileName()), file));
         }
         // By content, so that incremental snapshots share their files at the target too.
         ContentSender sender =

@@ -260,7 +260,9 @@ final class Coordinator {
         List<String> volumes = plan.folderVolumes();
         int port = peer.receive(migration, ticket, plan.paths(destination));
         reach("daemon-prepared");
-        String host = NodeAddress.resolveForRunner(cluster.store().current().member(target).address().host());
+        String host =
+                NodeAddress.resolveForRunner(
+                        cluster.store().current().member(target).address().host());
         synchronized (this) {
             release(migration);
             endpoint.send(

@@ -4,6 +4,7 @@ import io.queztl.images.archive.FatWriter;
 import io.queztl.images.ext4.Ext4Writer;
 import io.queztl.images.tree.FileNode;
 import io.queztl.images.tree.FileTree;
+import io.queztl.linux.DataMap;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -54,6 +55,7 @@ final class DebianDisk {
         byte[] core = take(tree, "core.img");
         byte[] efi = take(tree, "boot.efi");
         tree.file(GRUB + "grub.cfg", 0644, menu(uuid).getBytes(StandardCharsets.US_ASCII));
+        DataMap written;
         try (FileChannel out =
                 FileChannel.open(target, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
             ByteBuffer sectors = ByteBuffer.allocate(EFI_AT).order(ByteOrder.LITTLE_ENDIAN);
@@ -67,8 +69,10 @@ final class DebianDisk {
             }
             Map<String, byte[]> loader = Map.of("EFI/BOOT/BOOTX64.EFI", efi);
             FatWriter.write(out, EFI_AT, ROOT_AT - EFI_AT, "EFI", loader);
-            Ext4Writer.write(tree, out, ROOT_AT, BYTES - ROOT_AT, uuid, "root", now);
+            written = Ext4Writer.write(tree, out, ROOT_AT, BYTES - ROOT_AT, uuid, "root", now);
         }
+        written.add(0, ROOT_AT);
+        written.store(target);
     }
 
     /** Removes one of GRUB's files from the tree, and returns its contents. */

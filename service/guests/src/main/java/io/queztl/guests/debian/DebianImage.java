@@ -12,13 +12,12 @@ import io.queztl.images.tree.FileTree;
 import io.queztl.images.tree.Spool;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.Reasons;
+import io.queztl.linux.SparseCopy;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Properties;
@@ -73,21 +72,7 @@ public record DebianImage(Path disk, String release, long bytes) {
     public static void export(CacheFolder cache, Path target, Consumer<String> progress)
             throws IOException {
         Path disk = obtainForScreen(cache, progress).disk;
-        byte[] zeros = new byte[1 << 16];
-        try (InputStream in = Files.newInputStream(disk);
-                RandomAccessFile out =
-                        new RandomAccessFile(target.resolve("disk.raw").toFile(), "rw")) {
-            long at = 0;
-            for (byte[] chunk;
-                    (chunk = in.readNBytes(zeros.length)).length > 0;
-                    at += chunk.length) {
-                if (!Arrays.equals(chunk, zeros)) {
-                    out.seek(at);
-                    out.write(chunk);
-                }
-            }
-            out.setLength(at);
-        }
+        SparseCopy.copyFile(disk, target.resolve("disk.raw"));
         Files.copy(disk.resolveSibling(PROPERTIES), target.resolve(PROPERTIES));
     }
 

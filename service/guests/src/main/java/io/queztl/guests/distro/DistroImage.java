@@ -15,6 +15,7 @@ import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
+import io.queztl.linux.DataMap;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.Reasons;
 import io.queztl.store.snapshot.WarmStore;
@@ -110,11 +111,12 @@ public final class DistroImage {
                 progress.accept("unpacking the verified image of " + distro.name());
                 unpack(part, work.resolve("disk"));
                 DurableFiles.publishOver(work.resolve("disk"), disk);
+                DataMap.copy(work.resolve("disk"), disk);
             }
             // VMs have their own links to an older disk.
             entries().stream()
                     .map(File::toPath)
-                    .filter(file -> !file.equals(disk))
+                    .filter(file -> !file.equals(disk) && !file.equals(DataMap.beside(disk)))
                     .forEach(FileTrees::deleteQuietly);
             return disk;
         } catch (IOException e) {
@@ -140,11 +142,7 @@ public final class DistroImage {
             if (source.size() > DISK_BYTES) {
                 throw new IOException("its disk is larger than %d GiB".formatted(DISK_BYTES >> 30));
             }
-            Images.createRaw(raw, DISK_BYTES);
-            try (DiskImage target = Images.open(raw, ImageFormat.RAW, ImageOptions.WRITABLE)) {
-                DiskCopy.copy(source, target, _ -> {});
-                target.flush();
-            }
+            DiskCopy.toRaw(source, raw, DISK_BYTES);
         }
     }
 

@@ -4,6 +4,7 @@ import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
+import io.queztl.linux.DataMap;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
@@ -25,6 +26,12 @@ public final class DiskCopy {
      */
     public static void copy(DiskImage source, DiskImage target, IntConsumer percent)
             throws IOException {
+        copy(source, target, percent, new DataMap());
+    }
+
+    private static void copy(
+            DiskImage source, DiskImage target, IntConsumer percent, DataMap written)
+            throws IOException {
         byte[] buffer = new byte[CHUNK];
         MemorySegment segment = MemorySegment.ofArray(buffer);
         long size = source.size();
@@ -34,7 +41,7 @@ public final class DiskCopy {
             at += zeroes;
             int n = (int) Math.min(CHUNK - at % CHUNK, size - at);
             source.read(at, segment.asSlice(0, n));
-            writeNonZero(target, at, buffer, n);
+            writeNonZero(target, at, buffer, n, written);
             at += n;
             int done = size == 0 ? 100 : (int) (at / (size / 100.0));
             if (done != shown) {
@@ -44,12 +51,15 @@ public final class DiskCopy {
         }
     }
 
-    private static void writeNonZero(DiskImage target, long at, byte[] buffer, int n)
-            throws IOException {
+    private static void writeNonZero(
+            DiskImage target, long at, byte[] buffer, int n, DataMap written) throws IOException {
         int start = -1;
         for (int i = 0; i < n; i += PIECE) {
             int end = Math.min(i + PIECE, n);
             boolean zero = Arrays.equals(buffer, i, end, ZEROES, 0, end - i);
+            if (!zero) {
+                written.add(at + i, end - i);
+            }
             if (zero && start >= 0) {
                 target.write(at + start, MemorySegment.ofArray(buffer).asSlice(start, i - start));
                 start = -1;
@@ -62,12 +72,19 @@ public final class DiskCopy {
         }
     }
 
-    /** Copies a disk to a new raw file. */
+    /** Copies a disk to a new raw file that is never changed. */
     static void toRaw(DiskImage source, Path raw) throws IOException {
-        Images.createRaw(raw, source.size());
+        toRaw(source, raw, source.size());
+    }
+
+    /** The same for a file of a size in bytes, at least that of the disk. */
+    public static void toRaw(DiskImage source, Path raw, long size) throws IOException {
+        Images.createRaw(raw, size);
+        DataMap written = new DataMap();
         try (DiskImage to = Images.open(raw, ImageFormat.RAW, ImageOptions.WRITABLE)) {
-            copy(source, to, percent -> {});
+            copy(source, to, percent -> {}, written);
             to.flush();
         }
+        written.store(raw);
     }
 }

@@ -2,6 +2,7 @@ package io.queztl.guests.oci;
 
 import io.queztl.api.spec.ImageConfig;
 import io.queztl.base.files.FileTrees;
+import io.queztl.linux.DataMap;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.Reasons;
 import java.io.ByteArrayOutputStream;
@@ -115,7 +116,9 @@ final class ImageFiles {
      */
     static void copy(Path from, Path to) throws IOException {
         try (var files = Files.list(from)) {
-            for (Path file : files.filter(Files::isRegularFile).toList()) {
+            for (Path file :
+                    files.filter(each -> Files.isRegularFile(each) && !DataMap.isMap(each))
+                            .toList()) {
                 Path target = to.resolve(file.getFileName());
                 if (file.toString().endsWith(ImageBlobs.LAYER_SUFFIX)) {
                     ImageBlobs.share(file, target);

@@ -268,12 +268,13 @@ final class ImageMaker {
         addFolders(tree, volumes);
         long bytes = tree.spool().length();
         Ext4Writer.write(
-                tree,
-                target,
-                diskBytes(bytes),
-                UUID.randomUUID(),
-                "root",
-                System.currentTimeMillis() / 1000);
+                        tree,
+                        target,
+                        diskBytes(bytes),
+                        UUID.randomUUID(),
+                        "root",
+                        System.currentTimeMillis() / 1000)
+                .store(target);
     }
 
     /** The size of the disk for files of this size. */

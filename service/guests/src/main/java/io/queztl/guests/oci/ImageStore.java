@@ -17,6 +17,7 @@ import io.queztl.guests.registry.RetryPolicy;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.linux.AccessRules;
+import io.queztl.linux.DataMap;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.Reasons;
 import io.queztl.vmm.config.DiskConfig;
@@ -531,6 +532,7 @@ public final class ImageStore {
                 DiskCopy.toRaw(source, work.resolve(ImageFiles.DISK));
             }
             DurableFiles.publish(work.resolve(ImageFiles.DISK), raw);
+            DataMap.copy(work.resolve(ImageFiles.DISK), raw);
             return raw;
         } finally {
             FileTrees.deleteQuietly(work);

@@ -11,6 +11,7 @@ import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
 import io.queztl.images.ext4.Ext4Growth;
+import io.queztl.linux.DataMap;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.Reasons;
 import io.queztl.store.snapshot.RestoredState;
@@ -161,6 +162,7 @@ public final class RootDisk {
     public static void share(Path from, Path to) throws IOException {
         if (!Files.exists(to.resolve(BASE))) {
             Files.createLink(to.resolve(BASE), from.resolve(BASE));
+            DataMap.copy(from.resolve(BASE), to.resolve(BASE));
             if (DerivedDisk.is(image(from))) {
                 Files.createLink(to.resolve(DerivedDisk.OVERLAY), image(from));
             }
@@ -197,7 +199,8 @@ public final class RootDisk {
                         folder.resolve(OF_VM),
                         file(folder),
                         folder.resolve(DerivedDisk.OVERLAY),
-                        folder.resolve(BASE))) {
+                        folder.resolve(BASE),
+                        DataMap.beside(folder.resolve(BASE)))) {
             DurableFiles.delete(file);
         }
     }
@@ -248,6 +251,7 @@ public final class RootDisk {
     static void link(Path image, Path name) throws IOException {
         try {
             Files.createLink(name, image);
+            DataMap.copy(image, name);
         } catch (NoSuchFileException e) {
             throw e;
         } catch (UnsupportedOperationException | FileSystemException e) {

@@ -2,6 +2,7 @@ package io.queztl.guests.oci;
 
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.FileTrees;
+import io.queztl.linux.DataMap;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.HostFile;
 import io.queztl.linux.LinuxException;
@@ -229,6 +230,7 @@ public final class StepStore {
                 String name = file.getFileName().toString();
                 // Other dot files belong to builds in progress.
                 if (!used.contains(name) && name.matches("[^.].*|\\.part.*")) {
+                    FileTrees.deleteQuietly(DataMap.beside(file));
                     FileTrees.deleteQuietly(file);
                 }
             }
@@ -280,16 +282,7 @@ public final class StepStore {
             return 0;
         }
         try (HostFile file = HostFile.open(path.toString(), true)) {
-            long bytes = 0;
-            long end = 0;
-            for (long at = file.nextData(0); at >= end; at = file.nextData(end)) {
-                end = file.nextHole(at);
-                if (end <= at) {
-                    return file.length(); // the file system does not report holes
-                }
-                bytes += end - at;
-            }
-            return bytes;
+            return file.dataBytes();
         } catch (LinuxException e) {
             throw new IOException(e.getMessage(), e);
         }

@@ -11,6 +11,7 @@ import io.queztl.guests.oci.RootDisk;
 import io.queztl.images.disk.ImageAccess;
 import io.queztl.images.disk.MigratableImage;
 import io.queztl.linux.AccessRules;
+import io.queztl.linux.DataMap;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.vmm.builder.VirtualMachine;
 import io.queztl.vmm.config.DiskConfig;
@@ -56,7 +57,7 @@ final class DiskAccess {
                 if (folder != null && file.startsWith(folder)) {
                     requireOwn(file, backing, folder);
                 }
-                rules.allow(READ, backing);
+                rules.allow(READ, backing).allowName(READ, DataMap.beside(backing), "");
             }
         }
     }

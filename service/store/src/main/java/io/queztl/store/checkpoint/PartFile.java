@@ -5,6 +5,7 @@ import io.queztl.images.disk.DiskUnits;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
 import io.queztl.images.disk.UnlockedImage;
+import io.queztl.linux.DataMap;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
@@ -16,8 +17,12 @@ import java.util.BitSet;
 public final class PartFile {
     private PartFile() {}
 
-    /** Creates a file that only its owner can read. Its folder and backing file must exist. */
-    public static void write(Checkpoint.Target target, DiskUnits units, Path file)
+    /**
+     * Creates a file that only its owner can read. Its folder and backing file must exist.
+     *
+     * @return what was written, for the caller to store if the file is raw and never changed
+     */
+    public static DataMap write(Checkpoint.Target target, DiskUnits units, Path file)
             throws IOException {
         if (target.backing() instanceof UnlockedImage.Backing backing) {
             Images.createOverlay(file, file.resolveSibling(backing.name()), backing.format());
@@ -35,11 +40,12 @@ public final class PartFile {
             if (image.size() != units.size()) {
                 image.resize(units.size());
             }
-            copy(units, image);
+            return copy(units, image);
         }
     }
 
-    private static void copy(DiskUnits from, DiskImage to) throws IOException {
+    private static DataMap copy(DiskUnits from, DiskImage to) throws IOException {
+        DataMap written = new DataMap();
         byte[] buffer = new byte[DiskUnits.UNIT];
         BitSet units = from.units();
         for (int unit = units.nextSetBit(0); unit >= 0; unit = units.nextSetBit(unit + 1)) {
@@ -47,9 +53,11 @@ public final class PartFile {
             long length = Math.min(DiskUnits.UNIT, from.size() - offset);
             if (from.read(unit, buffer)) {
                 to.write(offset, MemorySegment.ofArray(buffer).asSlice(0, length));
+                written.add(offset, length);
             } else {
                 to.writeZeroes(offset, length, true);
             }
         }
+        return written;
     }
 }

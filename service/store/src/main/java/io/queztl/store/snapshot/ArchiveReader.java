@@ -2,6 +2,7 @@ package io.queztl.store.snapshot;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import io.queztl.linux.DataMap;
 import io.queztl.linux.HostFile;
 import io.queztl.linux.LinuxException;
 import java.io.IOException;
@@ -74,21 +75,24 @@ final class ArchiveReader {
             throw new IOException("it has '%s' twice".formatted(name));
         }
         Files.createFile(target);
+        DataMap written = new DataMap();
         try (HostFile file = HostFile.open(target.toString(), false);
                 FileChannel channel = FileChannel.open(target, StandardOpenOption.WRITE)) {
             file.setLength(size);
-            unpack(channel, size, stored);
+            unpack(channel, size, stored, written);
             channel.force(true);
         } catch (LinuxException e) {
             throw new IOException(e.getMessage(), e);
         }
         // A backing file that is newer than its overlay counts as modified.
         Files.setLastModifiedTime(target, FileTime.fromMillis(0));
+        written.store(target);
         return name;
     }
 
     /** Unpacks the data of a file: the map of its pieces, then the pieces. */
-    private void unpack(FileChannel target, long size, long stored) throws IOException {
+    private void unpack(FileChannel target, long size, long stored, DataMap written)
+            throws IOException {
         long[] mapped = new long[1];
         long count = line(mapped);
         if (count > MAX_PIECES) {
@@ -106,6 +110,7 @@ final class ArchiveReader {
             }
             end = starts[i] + lengths[i];
             sum += lengths[i];
+            written.add(starts[i], lengths[i]);
         }
         skip(-mapped[0] & BLOCK - 1);
         if ((mapped[0] + BLOCK - 1 & -BLOCK) + sum != stored) {

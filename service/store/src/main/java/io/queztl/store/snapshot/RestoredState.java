@@ -11,8 +11,8 @@ import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.Images;
+import io.queztl.linux.DataMap;
 import io.queztl.linux.DurableFiles;
-import io.queztl.linux.HostFile;
 import io.queztl.linux.LinuxException;
 import io.queztl.linux.Names;
 import io.queztl.linux.Reasons;
@@ -184,7 +184,9 @@ public final class RestoredState {
         SnapshotStore.Place before = SnapshotStore.Place.of(snapshot);
         try (DirectoryStream<Path> files = Files.newDirectoryStream(snapshot)) {
             for (Path file : files) {
-                link(file, links.resolve(file.getFileName()));
+                if (!DataMap.isMap(file)) {
+                    link(file, links.resolve(file.getFileName()));
+                }
             }
         } catch (NoSuchFileException e) {
             before = null;
@@ -220,20 +222,13 @@ public final class RestoredState {
     private static void link(Path file, Path name) throws IOException {
         try {
             Files.createLink(name, file);
+            DataMap.copy(file, name);
         } catch (NoSuchFileException e) {
             throw e;
         } catch (UnsupportedOperationException | FileSystemException e) {
-            // Another file system, or one without hard links.
-            Files.createFile(name);
-            try (HostFile from = HostFile.open(file.toString(), true);
-                    HostFile to = HostFile.open(name.toString(), false)) {
-                to.setLength(from.length());
-                SparseCopy.copy(from, 0, from.length(), to);
-            } catch (LinuxException failure) {
-                throw new IOException(failure.getMessage(), failure);
-            }
-            // A base that is younger than its overlay counts as modified.
-            Files.setLastModifiedTime(name, Files.getLastModifiedTime(file));
+            // Another file system, or one without hard links. The copy keeps the time, since a
+            // base that is younger than its overlay counts as modified.
+            SparseCopy.copyFile(file, name);
         }
     }
 
@@ -377,6 +372,7 @@ public final class RestoredState {
         try {
             for (Path file : memoryFiles()) {
                 Files.delete(file);
+                Files.deleteIfExists(DataMap.beside(file));
             }
             WorkFolder.clean(vmFolder, WORK);
         } catch (IOException e) {

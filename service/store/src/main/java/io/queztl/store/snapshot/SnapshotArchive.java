@@ -2,6 +2,7 @@ package io.queztl.store.snapshot;
 
 import io.airlift.compress.v3.zstd.ZstdJavaCompressor;
 import io.airlift.compress.v3.zstd.ZstdOutputStream;
+import io.queztl.linux.DataMap;
 import io.queztl.vmm.boot.AnyCompression;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
@@ -26,7 +27,10 @@ public final class SnapshotArchive {
     public static void write(Path folder, OutputStream to) throws IOException {
         List<Path> files;
         try (var all = Files.list(folder)) {
-            files = all.filter(file -> !file.endsWith(FIRST)).sorted().toList();
+            files =
+                    all.filter(file -> !file.endsWith(FIRST) && !DataMap.isMap(file))
+                            .sorted()
+                            .toList();
         }
         try (OutputStream out = new BufferedOutputStream(compress(to), BUFFER)) {
             ArchiveWriter archive = new ArchiveWriter(out);

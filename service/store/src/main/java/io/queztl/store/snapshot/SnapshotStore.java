@@ -7,6 +7,7 @@ import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.linux.AccessRules;
+import io.queztl.linux.DataMap;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.FileStatus;
 import io.queztl.linux.HostFile;
@@ -302,7 +303,8 @@ public final class SnapshotStore {
     static SortedMap<String, Long> sizes(Path folder) {
         SortedMap<String, Long> sizes = new TreeMap<>();
         try (var files = Files.list(folder)) {
-            files.forEach(file -> sizes.put(file.getFileName().toString(), data(file)));
+            files.filter(file -> !DataMap.isMap(file))
+                    .forEach(file -> sizes.put(file.getFileName().toString(), data(file)));
         } catch (IOException e) {
             // It is being deleted.
         }
@@ -311,16 +313,7 @@ public final class SnapshotStore {
 
     private static long data(Path file) {
         try (HostFile open = HostFile.open(file.toString(), true)) {
-            long bytes = 0;
-            for (long at = open.nextData(0); at >= 0; ) {
-                long hole = open.nextHole(at);
-                if (hole <= at) {
-                    return open.length();
-                }
-                bytes += hole - at;
-                at = open.nextData(hole);
-            }
-            return bytes;
+            return open.dataBytes();
         } catch (LinuxException e) {
             return FileStatus.allocatedBytes(file); // a confined runner cannot open it
         }

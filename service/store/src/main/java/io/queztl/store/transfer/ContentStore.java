@@ -4,6 +4,7 @@ import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
+import io.queztl.linux.DataMap;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.FileStatus;
 import io.queztl.linux.HostFile;
@@ -73,14 +74,18 @@ public final class ContentStore {
         return TimeUnit.SECONDS.toNanos(status.modified()) + status.modifiedNanos();
     }
 
-    private Path digestFile(FileStatus s) {
-        return root.resolve(DIGESTS)
-                .resolve("%x-%x-%x-%x".formatted(s.device(), s.inode(), s.size(), modified(s)));
+    /**
+     * A runner writes the maps in its snapshots. So that a false one cannot spoil the digest of the
+     * file's other names, each map has its own entry.
+     */
+    private Path digestFile(Path file, FileStatus s) throws IOException {
+        int map = DataMap.fingerprint(file);
+        String name = "%x-%x-%x-%x".formatted(s.device(), s.inode(), s.size(), modified(s));
+        return root.resolve(DIGESTS).resolve(map == 0 ? name : "%s-%x".formatted(name, map));
     }
 
-    /** Returns the cached digest, and records its use. */
-    private @Nullable String cached(FileStatus status) throws IOException {
-        Path file = digestFile(status);
+    /** Returns the digest in a {@link #digestFile}, and records its use. */
+    private static @Nullable String cached(Path file) throws IOException {
         try {
             String digest = Files.readString(file);
             Files.setLastModifiedTime(file, FileTime.from(Instant.now()));
@@ -93,11 +98,12 @@ public final class ContentStore {
     /** Identifies a file, and reads it only if its digest is not cached. */
     public Content identify(Path file) throws IOException {
         FileStatus status = status(file);
-        String digest = cached(status);
+        Path record = digestFile(file, status);
+        String digest = cached(record);
         if (digest == null) {
             digest = hash(file, status.size());
             DataFolder.createPrivate(root.resolve(DIGESTS));
-            DurableFiles.writeUnsynced(digestFile(status), digest);
+            DurableFiles.writeUnsynced(record, digest);
         }
         return new Content(digest, status.blocks() * STAT_BLOCK, modified(status));
     }
@@ -125,6 +131,7 @@ public final class ContentStore {
         if (!has(content)) {
             try {
                 Files.createLink(root.resolve(content.digest()), file);
+                DataMap.copy(file, root.resolve(content.digest()));
             } catch (UnsupportedOperationException | FileSystemException e) {
                 // Another file system, or another thread was faster.
             }
@@ -139,6 +146,7 @@ public final class ContentStore {
                 return true;
             }
             Files.delete(file);
+            Files.deleteIfExists(DataMap.beside(file));
             return false;
         } catch (NoSuchFileException e) {
             return false;
@@ -163,6 +171,7 @@ public final class ContentStore {
             Path folder = DurableFiles.createFolders(Objects.requireNonNull(link.getParent()));
             Files.deleteIfExists(link);
             Files.createLink(link, entry);
+            DataMap.copy(entry, link);
             DurableFiles.syncFolder(folder);
         }
     }
@@ -186,6 +195,7 @@ public final class ContentStore {
         }
         try {
             DurableFiles.publish(file, root.resolve(content.digest()));
+            DataMap.copy(file, root.resolve(content.digest()));
         } catch (FileAlreadyExistsException e) {
             // Another migration has brought it.
         }
@@ -198,17 +208,21 @@ public final class ContentStore {
         if (modified(status(file)) == content.modifiedNanos()) {
             try {
                 Files.createLink(target, file);
+                DataMap.copy(file, target);
                 return;
             } catch (UnsupportedOperationException | FileSystemException e) {
                 // Another file system.
             }
         }
-        try (TreeReceiver copy = TreeReceiver.ofFiles(folder, _ -> true)) {
+        DataMap written;
+        try (TreeReceiver copy = TreeReceiver.ofContent(folder, _ -> true)) {
             FileSender.send(file, String.valueOf(target.getFileName()), copy::receive);
+            written = copy.lastMap();
         }
         Files.setLastModifiedTime(
                 target, FileTime.from(content.modifiedNanos(), TimeUnit.NANOSECONDS));
-        DurableFiles.writeUnsynced(digestFile(status(target)), content.digest());
+        written.store(target);
+        DurableFiles.writeUnsynced(digestFile(target, status(target)), content.digest());
     }
 
     /** Deletes the entries that have no other link, and were last used before a time. */
@@ -217,11 +231,13 @@ public final class ContentStore {
         for (Path file : list(root)) {
             if (Content.isDigest(String.valueOf(file.getFileName()))) {
                 FileStatus status = status(file);
-                if (status.links() == 1 && isOlder(digestFile(status), unusedSince)) {
-                    Files.deleteIfExists(digestFile(status));
+                Path record = digestFile(file, status);
+                if (status.links() == 1 && isOlder(record, unusedSince)) {
+                    Files.deleteIfExists(record);
+                    Files.deleteIfExists(DataMap.beside(file));
                     Files.deleteIfExists(file);
                 } else if (status.links() > 1) {
-                    cached(status); // the time without a user starts when the last link goes
+                    cached(record); // the time without a user starts when the last link goes
                 }
             }
         }

@@ -33,7 +33,7 @@ public final class FileSender {
                 HostFolder.OpenFile open = entry.open(0)) {
             FileStatus status = open.status();
             TreeMessage.of(Kind.FILE, name, status.size(), 0).send(out);
-            sendData(open.data(), status.size(), out);
+            sendData(open.data().withMapOf(file.toString()), status.size(), out);
             sendStatus(name, status, entry.userAttributes(), out);
         } catch (LinuxException e) {
             throw new IOException("cannot read %s: %s".formatted(file, e.getMessage()), e);

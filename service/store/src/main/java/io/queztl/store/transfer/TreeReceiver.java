@@ -2,6 +2,7 @@ package io.queztl.store.transfer;
 
 import static io.queztl.store.transfer.TreeMessage.BLOCK;
 
+import io.queztl.linux.DataMap;
 import io.queztl.linux.FileStatus;
 import io.queztl.linux.HostFile;
 import io.queztl.linux.HostFolder;
@@ -51,6 +52,9 @@ public final class TreeReceiver implements AutoCloseable {
     /** Whether the open file is new, so that its holes can stay. */
     private boolean blank;
 
+    private DataMap written = new DataMap();
+    private boolean storesMaps;
+
     private TreeReceiver(Path folder, @Nullable Predicate<String> files) throws IOException {
         path = folder;
         this.files = files;
@@ -69,6 +73,13 @@ public final class TreeReceiver implements AutoCloseable {
     /** Returns a receiver that accepts only regular files with certain paths. */
     public static TreeReceiver ofFiles(Path folder, Predicate<String> paths) throws IOException {
         return new TreeReceiver(folder, paths);
+    }
+
+    /** Like {@link #ofFiles}, for files that are never changed afterwards. */
+    public static TreeReceiver ofContent(Path folder, Predicate<String> paths) throws IOException {
+        TreeReceiver receiver = ofFiles(folder, paths);
+        receiver.storesMaps = true;
+        return receiver;
     }
 
     /** Applies a message. */
@@ -210,6 +221,7 @@ public final class TreeReceiver implements AutoCloseable {
         open = file;
         openPath = message.path();
         openSize = message.first();
+        written = new DataMap();
         blank = message.kind() == Kind.FILE;
         file.size(openSize);
     }
@@ -230,6 +242,9 @@ public final class TreeReceiver implements AutoCloseable {
         MemorySegment data =
                 buffer.asSlice(0, message.data().remaining())
                         .copyFrom(MemorySegment.ofBuffer(message.data()));
+        if (storesMaps) {
+            written.add(message.first(), data.byteSize());
+        }
         if (blank) {
             SparseCopy.pass(data, file::writeAll, message.first());
         } else {
@@ -238,6 +253,7 @@ public final class TreeReceiver implements AutoCloseable {
     }
 
     private void status(TreeMessage message) {
+        boolean mapped = storesMaps && open != null && openPath.equals(message.path());
         closeFile();
         try (HostFolder.Entry entry = root.find(message.path())) {
             if (entry.status().type() != FileStatus.SYMBOLIC_LINK) {
@@ -251,6 +267,9 @@ public final class TreeReceiver implements AutoCloseable {
             entry.times(new long[] {seconds, nanos, seconds, nanos});
         } finally {
             attributes.clear();
+        }
+        if (mapped) {
+            written.store(path.resolve(openPath));
         }
     }
 
@@ -268,6 +287,11 @@ public final class TreeReceiver implements AutoCloseable {
                 throw e;
             }
         }
+    }
+
+    /** Returns the map of the last file of {@link #ofContent}. */
+    DataMap lastMap() {
+        return written;
     }
 
     /** Makes all changes so far durable. */

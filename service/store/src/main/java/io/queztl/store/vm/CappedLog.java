@@ -57,6 +57,7 @@ public final class CappedLog {
                                     TimeUnit.SECONDS.sleep(CHECK_SECONDS);
                                     shortenMarks(log);
                                 } while (capped.shorten());
+                                warnUncapped(log);
                             } catch (LinuxException e) {
                                 // A log that cannot be capped is no reason to end a VM.
                             } catch (InterruptedException e) {
@@ -64,6 +65,15 @@ public final class CappedLog {
                             }
                         });
         WATCHERS.add(watcher);
+    }
+
+    private static void warnUncapped(Path log) {
+        System.getLogger(CappedLog.class.getName())
+                .log(
+                        System.Logger.Level.WARNING,
+                        ("cannot limit the size of %s: its file system does not support holes;"
+                                        + " truncate the file when it gets too large")
+                                .formatted(log));
     }
 
     private static void shortenMarks(Path log) {
@@ -78,14 +88,18 @@ public final class CappedLog {
     /**
      * Frees the space of the old output.
      *
-     * @return false if the file system cannot punch holes
+     * @return false if the file system cannot punch holes, or does not report them, so that readers
+     *     would get the discarded output as zeros
      */
     boolean shorten() {
         long end = (file.length() - retained) / BLOCK_BYTES * BLOCK_BYTES;
         if (end <= gone) {
             return true;
         }
-        boolean done = file.allocate(HostFile.PUNCH_HOLE, gone, end - gone);
+        boolean done =
+                file.allocate(HostFile.PUNCH_HOLE, 0, BLOCK_BYTES)
+                        && file.reportsHoles()
+                        && file.allocate(HostFile.PUNCH_HOLE, gone, end - gone);
         gone = end;
         return done;
     }

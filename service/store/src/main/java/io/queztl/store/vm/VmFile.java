@@ -101,7 +101,10 @@ public final class VmFile {
      */
     public static <T> T read(Path file, Class<T> type) throws IOException {
         if (Files.size(file) > MAX_READ) {
-            throw new FileSystemException(file.toString(), null, "it is too long: the limit is %d MiB".formatted(MAX_READ >> 20));
+            throw new FileSystemException(
+                    file.toString(),
+                    null,
+                    "it is too long: the limit is %d MiB".formatted(MAX_READ >> 20));
         }
         return parse(Files.readString(file), file.toString(), type);
     }

@@ -49,7 +49,8 @@ class ReplacedHostFilesTest extends OwnFoldersFixture {
     }
 
     private void awaitAddress(int address) throws Exception {
-        String script = "until nslookup -type=a probe.example | grep -q 192.0.2.%d; do sleep 0.3; done";
+        String script =
+                "until nslookup -type=a probe.example | grep -q 192.0.2.%d; do sleep 0.3; done";
         own.done("exec", "box", "timeout", "120", "sh", "-c", script.formatted(address));
     }
 

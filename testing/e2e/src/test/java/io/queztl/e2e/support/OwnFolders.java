@@ -63,7 +63,8 @@ public record OwnFolders(Path folder, List<String> launcher) {
     /** Returns the process id of a running persistent VM. */
     public long pid(String vm) throws IOException {
         Path run = folder.resolve("queztl/vms/names").resolve(vm).resolve("run.json");
-        return Long.parseLong(Files.readString(run).replaceFirst("(?s).*\"pid\"\\D+(\\d+).*", "$1"));
+        return Long.parseLong(
+                Files.readString(run).replaceFirst("(?s).*\"pid\"\\D+(\\d+).*", "$1"));
     }
 
     /** Where a snapshot is. */

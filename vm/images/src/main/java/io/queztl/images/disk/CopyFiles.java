@@ -1,5 +1,6 @@
 package io.queztl.images.disk;
 
+import io.queztl.linux.DataMap;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -148,6 +149,7 @@ final class CopyFiles {
             Files.deleteIfExists(file);
             if (base != null && ownBase) {
                 Files.deleteIfExists(base);
+                Files.deleteIfExists(DataMap.beside(base));
             }
         } catch (IOException e) {
             // The folder's creator deletes any files left in it.

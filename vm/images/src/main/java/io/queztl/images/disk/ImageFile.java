@@ -1,5 +1,6 @@
 package io.queztl.images.disk;
 
+import io.queztl.linux.DataMap;
 import io.queztl.linux.HostFile;
 import io.queztl.linux.LinuxException;
 import java.io.Closeable;
@@ -223,6 +224,7 @@ final class ImageFile implements Closeable {
             Files.createLink(name, path.toRealPath());
             BasicFileAttributes linked = Files.readAttributes(name, BasicFileAttributes.class);
             if (key.equals(linked.fileKey())) {
+                DataMap.copy(path, name);
                 return true;
             }
             // Another file has taken its name since it was opened.
@@ -539,8 +541,12 @@ final class ImageFile implements Closeable {
         }
     }
 
-    /** Makes a range read as zero; its space stays. */
-    void writeZeroes(long offset, long length) throws IOException {
+    /**
+     * Makes a range read as zero; its space stays.
+     *
+     * @param keepHoles where zeros have to be written, skip the parts that are zero already
+     */
+    void writeZeroes(long offset, long length, boolean keepHoles) throws IOException {
         HostFile host = shared.host;
         if (host != null && length >= 4096) {
             checkLength(host);
@@ -553,8 +559,18 @@ final class ImageFile implements Closeable {
             }
         }
         MemorySegment zeroes = MemorySegment.ofArray(new byte[(int) Math.min(length, 1 << 18)]);
+        MemorySegment present =
+                MemorySegment.ofArray(new byte[keepHoles ? (int) zeroes.byteSize() : 0]);
         for (long done = 0; done < length; done += zeroes.byteSize()) {
-            write(offset + done, zeroes.asSlice(0, Math.min(zeroes.byteSize(), length - done)));
+            MemorySegment part = zeroes.asSlice(0, Math.min(zeroes.byteSize(), length - done));
+            if (keepHoles) {
+                MemorySegment old = present.asSlice(0, part.byteSize());
+                read(offset + done, old);
+                if (old.mismatch(part) < 0) {
+                    continue;
+                }
+            }
+            write(offset + done, part);
         }
     }
 

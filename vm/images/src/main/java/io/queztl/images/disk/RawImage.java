@@ -122,7 +122,7 @@ public final class RawImage implements DiskImage {
     public void writeZeroes(long offset, long length, boolean mayUnmap) throws IOException {
         checkWrite(offset, length);
         if (!(mayUnmap && punches && file.punch(offset, length))) {
-            file.writeZeroes(offset, length);
+            file.writeZeroes(offset, length, mayUnmap);
         }
     }
 

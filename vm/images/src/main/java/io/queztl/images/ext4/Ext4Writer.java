@@ -3,6 +3,7 @@ package io.queztl.images.ext4;
 import io.queztl.images.ext4.Ext4Geometry.Run;
 import io.queztl.images.tree.FileNode;
 import io.queztl.images.tree.FileTree;
+import io.queztl.linux.DataMap;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -64,6 +65,7 @@ public final class Ext4Writer {
     private final List<Inode> ordered = new ArrayList<>();
     private final Ext4Geometry geometry;
     private final int[] directories;
+    private final DataMap written = new DataMap();
     private ByteBuffer journalBlocks = buffer(Ext4Layout.I_BLOCK_BYTES);
 
     private Ext4Writer(FileTree tree, FileChannel out, long start, long bytes, UUID uuid, long now)
@@ -85,15 +87,16 @@ public final class Ext4Writer {
      * @param bytes the size of the disk
      * @param label the name of the volume, at most 16 bytes
      * @param now the time at which it was made, in seconds since 1970
+     * @return what was written, for the caller to store if the file is never changed
      * @throws IOException if the files do not fit, with an error message without subject and full
      *     stop
      */
-    public static void write(
+    public static DataMap write(
             FileTree tree, Path target, long bytes, UUID uuid, String label, long now)
             throws IOException {
         try (FileChannel out =
                 FileChannel.open(target, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
-            write(tree, out, 0, bytes, uuid, label, now);
+            return write(tree, out, 0, bytes, uuid, label, now);
         }
     }
 
@@ -103,8 +106,9 @@ public final class Ext4Writer {
      * @param out a file that has nothing there yet
      * @param start where the partition begins
      * @param bytes its size
+     * @return what was written, by positions in the file
      */
-    public static void write(
+    public static DataMap write(
             FileTree tree,
             FileChannel out,
             long start,
@@ -116,7 +120,9 @@ public final class Ext4Writer {
         if (tree.find(LOST_AND_FOUND, false) == null) {
             tree.add(LOST_AND_FOUND, new FileNode(FileNode.Kind.DIRECTORY, 0700).changed(now, 0));
         }
-        new Ext4Writer(tree, out, start, bytes, uuid, now).write(label, bytes);
+        Ext4Writer writer = new Ext4Writer(tree, out, start, bytes, uuid, now);
+        writer.write(label, bytes);
+        return writer.written;
     }
 
     private static ByteBuffer buffer(int bytes) {
@@ -176,6 +182,7 @@ public final class Ext4Writer {
 
     private void at(long offset, ByteBuffer bytes) throws IOException {
         long at = start + offset;
+        written.add(at, bytes.remaining());
         while (bytes.hasRemaining()) {
             at += out.write(bytes, at);
         }

@@ -1,5 +1,6 @@
 package io.queztl.vmm.snapshot;
 
+import io.queztl.linux.DataMap;
 import io.queztl.linux.HostFile;
 import io.queztl.linux.LinuxException;
 import io.queztl.linux.SparseCopy;
@@ -63,24 +64,27 @@ final class MemoryFile {
             Path file, long bytes, Source memory, boolean durable, BooleanSupplier givenUp)
             throws IOException {
         Files.createFile(file);
+        MemoryChecksum checksum = new MemoryChecksum();
+        DataMap map = new DataMap();
         try (HostFile target = HostFile.open(file.toString(), false)) {
             target.setLength(bytes);
-            MemoryChecksum checksum = new MemoryChecksum();
             memory.read((position, pages) -> {
                 if (givenUp.getAsBoolean()) {
                     throw new UncheckedIOException(stopped());
                 }
                 checksum.next(position, pages);
                 target.writeAll(position, pages);
+                map.add(position, pages.byteSize());
             });
             if (durable) {
                 target.sync();
             }
-            return checksum.value();
         } catch (UncheckedIOException e) {
             throw e.getCause();
         } catch (LinuxException e) {
             throw new IOException(e.getMessage(), e);
         }
+        map.store(file);
+        return checksum.value();
     }
 }

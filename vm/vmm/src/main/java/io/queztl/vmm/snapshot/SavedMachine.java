@@ -1,6 +1,7 @@
 package io.queztl.vmm.snapshot;
 
 import io.queztl.images.disk.Images;
+import io.queztl.linux.DataMap;
 import io.queztl.linux.HostFile;
 import io.queztl.machine.compute.ComputeService;
 import io.queztl.machine.cpu.CpuState;
@@ -65,6 +66,7 @@ public final class SavedMachine {
             if (changes < StateFile.MAX_CHANGES) {
                 for (String name : earlier.shared()) {
                     Files.createLink(folder.resolve(name), earlier.folder.resolve(name));
+                    DataMap.copy(earlier.folder.resolve(name), folder.resolve(name));
                 }
                 SavedMemory.open(folder, changes).close();
                 draft.changes = changes + 1;
