@@ -72,7 +72,7 @@ class ReplacedHostFilesTest extends OwnFoldersFixture {
         Files.createDirectory(folder.resolve("layers"));
         Path share = Files.createDirectory(folder.resolve("share"));
         Path first = hosts(folder.resolve("first"), 1);
-        own.done("run", "--share=" + share + ":x", "--exec", "true"); // fetches the kernel
+        own.done("run", "--share=" + share + ":x:rw", "--exec", "true"); // fetches the kernel
         List<String> launcher =
                 new ArrayList<>(List.of("unshare", "-mn", "sh", "-c", ENTER, folder.toString()));
         launcher.addAll(Queztl.command());
@@ -82,7 +82,7 @@ class ReplacedHostFilesTest extends OwnFoldersFixture {
                         "-d",
                         "--name=box",
                         "--net=user",
-                        "--share=" + share + ":x",
+                        "--share=" + share + ":x:rw",
                         "--exec",
                         "sleep 600");
         assertThat(own.done("inspect", "box")).contains("\"confinement\" : \"on");
