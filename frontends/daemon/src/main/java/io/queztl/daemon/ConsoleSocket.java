@@ -4,8 +4,8 @@ import io.queztl.api.control.ExecFrames;
 import io.queztl.api.control.VmStream;
 import io.queztl.api.request.Limit;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.json.Json;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
@@ -84,7 +84,7 @@ public final class ConsoleSocket implements Session.Listener.AutoDemanding {
         } catch (CommandException e) {
             refuse(session, String.valueOf(e.getMessage()));
         } catch (IOException e) {
-            DebugLog.ended(ConsoleSocket.class, "a console", e);
+            Log.debug(ConsoleSocket.class, "a console", e);
             session.disconnect();
         } finally {
             closeConsole();
@@ -129,7 +129,7 @@ public final class ConsoleSocket implements Session.Listener.AutoDemanding {
                 console.write(ExecFrames.INPUT, input, input.length);
             }
         } catch (IOException | CommandException e) {
-            DebugLog.ended(ConsoleSocket.class, "console input", e);
+            Log.debug(ConsoleSocket.class, "console input", e);
         }
         callback.succeed();
     }
@@ -146,7 +146,7 @@ public final class ConsoleSocket implements Session.Listener.AutoDemanding {
                 console.resize(rows.intValue(), columns.intValue());
             }
         } catch (Json.SyntaxException | IOException | CommandException e) {
-            DebugLog.ended(ConsoleSocket.class, "a terminal resize", e);
+            Log.debug(ConsoleSocket.class, "a terminal resize", e);
         }
     }
 
@@ -162,7 +162,7 @@ public final class ConsoleSocket implements Session.Listener.AutoDemanding {
                 console.close();
             }
         } catch (IOException e) {
-            DebugLog.ended(ConsoleSocket.class, "closing a console", e);
+            Log.debug(ConsoleSocket.class, "closing a console", e);
         }
     }
 }

@@ -2,7 +2,7 @@ package io.queztl.daemon;
 
 import io.queztl.api.Node;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
+import io.queztl.linux.Log;
 import io.queztl.node.LoadSampler;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -85,7 +85,7 @@ final class LoadRecorder {
                     ticks = Ticks.read();
                     hostCpuPercent = earlier == null ? null : ticks.busyPercentSince(earlier);
                 } catch (IOException | CommandException e) {
-                    DebugLog.ended(LoadRecorder.class, "a sample of the load", e);
+                    Log.debug(LoadRecorder.class, "a sample of the load", e);
                 }
                 pause(Duration.ofNanos(PAUSE_FACTOR * (System.nanoTime() - start)));
             }

@@ -3,9 +3,9 @@ package io.queztl.daemon;
 import io.queztl.api.access.Role;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
+import io.queztl.linux.Log;
 import io.queztl.store.snapshot.SnapshotArchive;
 import io.queztl.store.snapshot.SnapshotImport;
 import io.queztl.store.snapshot.SnapshotStore;
@@ -102,7 +102,7 @@ final class SnapshotFileRoutes {
         try {
             body.transferTo(OutputStream.nullOutputStream());
         } catch (IOException e) {
-            DebugLog.ended(SnapshotFileRoutes.class, "an upload", e);
+            Log.debug(SnapshotFileRoutes.class, "an upload", e);
         }
     }
 }

@@ -3,7 +3,6 @@ package io.queztl.docker;
 import io.queztl.api.VmEvent;
 import io.queztl.api.request.Connections;
 import io.queztl.api.request.RequestException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.process.ServiceLoop;
 import io.queztl.docker.archive.ArchiveRoutes;
 import io.queztl.docker.build.BuildRoutes;
@@ -32,6 +31,7 @@ import io.queztl.docker.stream.StatisticsRoutes;
 import io.queztl.docker.stream.StreamRoutes;
 import io.queztl.docker.testcontainers.BuiltinContainers;
 import io.queztl.docker.volume.VolumeRoutes;
+import io.queztl.linux.Log;
 import io.queztl.linux.PrivateListener;
 import io.queztl.node.LocalNode;
 import java.io.Closeable;
@@ -212,7 +212,7 @@ public final class DockerService implements Closeable {
             }
         } catch (IOException e) {
             // The client has disconnected, or does not speak HTTP.
-            DebugLog.ended(DockerService.class, "a client of Docker's API", e);
+            Log.debug(DockerService.class, "a client of Docker's API", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } finally {

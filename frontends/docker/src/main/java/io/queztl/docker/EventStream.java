@@ -2,7 +2,6 @@ package io.queztl.docker;
 
 import io.queztl.api.VmEvent;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.json.Json;
 import io.queztl.docker.cluster.Engines;
 import io.queztl.docker.container.Container;
@@ -13,6 +12,7 @@ import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Filters;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.image.StoredImages;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
@@ -91,7 +91,7 @@ final class EventStream {
             writeOfRequests(converted.time(), out);
             write(converted, out);
         } catch (CommandException e) {
-            DebugLog.ended(EventStream.class, "an event of a damaged container", e);
+            Log.debug(EventStream.class, "an event of a damaged container", e);
         }
     }
 

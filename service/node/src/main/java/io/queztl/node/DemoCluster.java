@@ -3,7 +3,6 @@ package io.queztl.node;
 import io.queztl.api.cluster.ClusterService;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.DemoNode;
@@ -11,6 +10,7 @@ import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.ProcessText;
+import io.queztl.linux.Log;
 import io.queztl.store.cluster.MemberFile;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -140,7 +140,7 @@ public final class DemoCluster {
                 probe.bind(new InetSocketAddress(host, NodeAddress.DEFAULT_PORT));
                 return host;
             } catch (IOException e) {
-                DebugLog.ended(DemoCluster.class, "a probe of " + host, e);
+                Log.debug(DemoCluster.class, "a probe of " + host, e);
             }
         }
         throw new CommandException(

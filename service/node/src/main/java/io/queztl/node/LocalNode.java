@@ -25,9 +25,9 @@ import io.queztl.api.resource.NetworkService;
 import io.queztl.api.resource.VolumeService;
 import io.queztl.api.spec.Restart;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
+import io.queztl.linux.Log;
 import io.queztl.node.migration.LocalMigrations;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.Restarts;
@@ -394,7 +394,7 @@ public final class LocalNode implements Node {
             store().change(vm, metadata -> metadata.wanted(false));
         } catch (CommandException e) {
             // A full disk must not prevent a stop.
-            DebugLog.ended(LocalNode.class, "the record of a stop", e);
+            Log.debug(LocalNode.class, "the record of a stop", e);
         }
     }
 

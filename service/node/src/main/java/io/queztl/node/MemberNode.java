@@ -13,7 +13,7 @@ import io.queztl.api.control.Follower;
 import io.queztl.api.resource.NetworkService;
 import io.queztl.api.resource.VolumeService;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
+import io.queztl.linux.Log;
 import io.queztl.store.cluster.MemberFile;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -102,7 +102,7 @@ final class MemberNode extends RoutingNode {
                     client.service(ClusterService.class, EXPLANATION)
                             .explain(details.info().key()));
         } catch (CommandException e) {
-            DebugLog.ended(MemberNode.class, "asking why a VM is on its node", e);
+            Log.debug(MemberNode.class, "asking why a VM is on its node", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

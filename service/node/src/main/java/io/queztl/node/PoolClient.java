@@ -5,13 +5,13 @@ import io.queztl.api.LaunchJson;
 import io.queztl.api.LaunchRequest;
 import io.queztl.api.VmDefinition;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.base.process.ShutdownHook;
 import io.queztl.linux.DescriptorSocket;
+import io.queztl.linux.Log;
 import io.queztl.linux.Terminal;
 import io.queztl.store.pool.Pool;
 import io.queztl.store.pool.PoolKey;
@@ -75,7 +75,7 @@ public final class PoolClient {
                 }
             }
         } catch (IOException | CommandException e) {
-            DebugLog.ended(PoolClient.class, "the search for a pool worker", e);
+            Log.debug(PoolClient.class, "the search for a pool worker", e);
         }
         return null;
     }
@@ -129,7 +129,7 @@ public final class PoolClient {
                 return exited.status();
             }
         } catch (IOException e) {
-            DebugLog.ended(PoolClient.class, "the connection to a pool worker", e);
+            Log.debug(PoolClient.class, "the connection to a pool worker", e);
         } finally {
             ended.countDown();
         }

@@ -1,8 +1,8 @@
 package io.queztl.node;
 
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
@@ -126,7 +126,7 @@ public final class VmRouter {
                     }
                 } else if (reconnect && e.code() == ErrorCode.NOT_FOUND) {
                     // Waiting again is harmless, and locating the VM fails if it has been removed.
-                    DebugLog.ended(VmRouter.class, "a wait for a VM that has left", e);
+                    Log.debug(VmRouter.class, "a wait for a VM that has left", e);
                 } else if (!(lost ? reconnect : isDueToMigration(e, route))) {
                     throw e;
                 }

@@ -5,12 +5,12 @@ import io.queztl.api.control.ControlClient;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.Operations;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.linux.ChildProcesses;
 import io.queztl.linux.DescriptorSocket;
 import io.queztl.linux.LinuxException;
+import io.queztl.linux.Log;
 import io.queztl.linux.Mmap;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
@@ -204,7 +204,7 @@ final class VmStopper implements AutoCloseable {
             send(request);
             return Answer.ACCEPTED;
         } catch (CommandException e) {
-            DebugLog.ended(VmStopper.class, "a stop request", e);
+            Log.debug(VmStopper.class, "a stop request", e);
             return e.code() == ErrorCode.NOT_FOUND ? Answer.NONE : Answer.REFUSED;
         }
     }
@@ -248,7 +248,7 @@ final class VmStopper implements AutoCloseable {
         try {
             return other(DescriptorSocket.listener(catalog.sockets().socket(name)));
         } catch (IOException | LinuxException e) {
-            DebugLog.ended(VmStopper.class, "the search for a runner", e);
+            Log.debug(VmStopper.class, "the search for a runner", e);
             return null;
         }
     }
@@ -304,7 +304,7 @@ final class VmStopper implements AutoCloseable {
             if (client.silent()) {
                 throw e;
             }
-            DebugLog.ended(VmStopper.class, "the resumption before a stop", e);
+            Log.debug(VmStopper.class, "the resumption before a stop", e);
         }
     }
 

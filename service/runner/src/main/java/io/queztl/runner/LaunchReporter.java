@@ -3,9 +3,9 @@ package io.queztl.runner;
 import io.queztl.api.LaunchEvent;
 import io.queztl.api.LaunchRequest;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
+import io.queztl.linux.Log;
 import io.queztl.runner.anchor.AnchorProcess;
 import io.queztl.store.vm.CappedLog;
 import io.queztl.store.vm.LogMarks;
@@ -117,7 +117,7 @@ final class LaunchReporter implements RunListener {
         try {
             channel.close(log);
         } catch (IOException e) {
-            DebugLog.ended(LaunchReporter.class, "the connection to the launcher", e);
+            Log.debug(LaunchReporter.class, "the connection to the launcher", e);
         }
     }
 
@@ -160,7 +160,7 @@ final class LaunchReporter implements RunListener {
                 channel.send(event);
             }
         } catch (IOException e) {
-            DebugLog.ended(LaunchReporter.class, "the connection to the launcher", e);
+            Log.debug(LaunchReporter.class, "the connection to the launcher", e);
         }
     }
 }

@@ -3,8 +3,8 @@ package io.queztl.runner;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.process.HostIo;
+import io.queztl.linux.Log;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.PendingFiles;
@@ -78,7 +78,7 @@ final class PersistentRun {
                 PendingFiles.done(lock.vm());
             } catch (IOException e) {
                 // The next start unpacks them again.
-                DebugLog.ended(PersistentRun.class, "the removal of pending files", e);
+                Log.debug(PersistentRun.class, "the removal of pending files", e);
             }
         }
         return status;

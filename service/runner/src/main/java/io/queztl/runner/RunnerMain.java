@@ -6,7 +6,6 @@ import io.queztl.api.LaunchRequest;
 import io.queztl.api.LogMark;
 import io.queztl.api.VmDefinition;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostSupport;
@@ -16,6 +15,7 @@ import io.queztl.devices.net.NamedNetwork;
 import io.queztl.devices.net.PortNetwork;
 import io.queztl.images.disk.Images;
 import io.queztl.linux.DescriptorSocket;
+import io.queztl.linux.Log;
 import io.queztl.runner.gpu.GpuLender;
 import io.queztl.runner.migration.IncomingMigration;
 import io.queztl.runner.migration.MigrationControl;
@@ -104,7 +104,7 @@ public final class RunnerMain {
         try {
             channel.send(new LaunchEvent.Failed(e.code(), String.valueOf(e.getMessage())));
         } catch (IOException gone) {
-            DebugLog.ended(RunnerMain.class, "the connection to the launcher", gone);
+            Log.debug(RunnerMain.class, "the connection to the launcher", gone);
         }
         return e.code().exitStatus();
     }

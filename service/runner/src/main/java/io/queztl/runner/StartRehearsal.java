@@ -12,7 +12,6 @@ import io.queztl.api.spec.HealthCheckSpec;
 import io.queztl.api.spec.ImageConfig;
 import io.queztl.api.spec.Restart;
 import io.queztl.api.spec.VmSpec;
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
@@ -21,6 +20,7 @@ import io.queztl.base.process.HostIo;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.oci.RootDisk;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Log;
 import io.queztl.runner.boot.DeferredEntrypoint;
 import io.queztl.runner.boot.ImageGuest;
 import io.queztl.runner.start.EntrypointBoot;
@@ -64,7 +64,7 @@ final class StartRehearsal {
                 FileTrees.deleteQuietly(scratch);
             }
         } catch (IOException | RuntimeException e) {
-            DebugLog.ended(StartRehearsal.class, "the rehearsal of a start", e);
+            Log.debug(StartRehearsal.class, "the rehearsal of a start", e);
         }
     }
 

@@ -4,9 +4,9 @@ import io.queztl.api.control.ControlClient;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.Operations;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
+import io.queztl.linux.Log;
 import io.queztl.vmm.builder.VirtualMachine;
 import java.time.Duration;
 
@@ -35,7 +35,7 @@ final class Termination {
             Operations.ask(client, request);
             return true;
         } catch (CommandException e) {
-            DebugLog.ended(Termination.class, "a request of the VM to itself", e);
+            Log.debug(Termination.class, "a request of the VM to itself", e);
             return false;
         }
     }

@@ -3,11 +3,11 @@ package io.queztl.runner;
 import io.queztl.api.spec.AcceleratorChoice;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.guests.stock.StockGuest;
+import io.queztl.linux.Log;
 import io.queztl.runner.cpu.AcceleratorPolicy;
 import io.queztl.runner.cpu.HostKvm;
 import io.queztl.store.pool.PoolKey;
@@ -87,7 +87,7 @@ final class WarmUp {
                     .run(ending -> ExitStatus.OK);
             return true;
         } catch (IOException | CommandException | VmException e) {
-            DebugLog.ended(WarmUp.class, "the warm-up of a runner", e);
+            Log.debug(WarmUp.class, "the warm-up of a runner", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -3,10 +3,10 @@ package io.queztl.cli.run;
 import io.queztl.api.control.Operation;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.ScreenAddress;
+import io.queztl.linux.Log;
 import io.queztl.node.Nodes;
 import io.queztl.runner.RunListener;
 import io.queztl.vmm.config.DisplayConfig;
@@ -54,7 +54,7 @@ final class ScreenNotice {
             // The terminal of a foreground VM is in raw mode by now.
             io.err().println("queztl: screen: " + where + (io.onTerminal() ? "\r" : ""));
         } catch (CommandException e) {
-            DebugLog.ended(ScreenNotice.class, "asking for the screen's address", e);
+            Log.debug(ScreenNotice.class, "asking for the screen's address", e);
         }
     }
 

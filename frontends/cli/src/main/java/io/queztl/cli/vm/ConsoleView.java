@@ -5,11 +5,11 @@ import io.queztl.api.StreamRequest;
 import io.queztl.api.control.ExecFrames;
 import io.queztl.api.control.VmStream;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.process.EscapeFilter;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.ShutdownHook;
 import io.queztl.base.process.WindowSignal;
+import io.queztl.linux.Log;
 import io.queztl.linux.Terminal;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -61,7 +61,7 @@ final class ConsoleView {
         try {
             console.resize(size.rows(), size.columns());
         } catch (IOException | CommandException e) {
-            DebugLog.ended(ConsoleView.class, "the resize of a console", e);
+            Log.debug(ConsoleView.class, "the resize of a console", e);
         }
     }
 

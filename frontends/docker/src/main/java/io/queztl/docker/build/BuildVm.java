@@ -9,7 +9,6 @@ import io.queztl.api.spec.ImageConfig;
 import io.queztl.api.spec.ImageReference;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.json.JsonObject;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
@@ -19,6 +18,7 @@ import io.queztl.guests.oci.Account;
 import io.queztl.guests.oci.BuildDisks;
 import io.queztl.guests.oci.DiskFolder;
 import io.queztl.guests.oci.ImageStore;
+import io.queztl.linux.Log;
 import io.queztl.store.vm.PendingFiles;
 import io.queztl.store.vm.StoredDefinition;
 import io.queztl.vmm.config.DiskConfig;
@@ -310,7 +310,7 @@ public final class BuildVm {
                     containers.remove(container, true);
                 }
             } catch (DockerException | CommandException | IOException e) {
-                DebugLog.ended(BuildVm.class, "removing the container of a build", e);
+                Log.debug(BuildVm.class, "removing the container of a build", e);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
             }

@@ -1,7 +1,6 @@
 package io.queztl.docker.build;
 
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.Home;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.copy.BuildTree;
@@ -10,6 +9,7 @@ import io.queztl.docker.http.DockerException;
 import io.queztl.guests.oci.BuildDisks;
 import io.queztl.guests.oci.DiskFolder;
 import io.queztl.guests.oci.StepStore;
+import io.queztl.linux.Log;
 import io.queztl.vmm.config.DiskConfig;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
@@ -116,7 +116,7 @@ final class StageWork {
             }
         } catch (IOException | CommandException e) {
             // The next build repeats the step.
-            DebugLog.ended(StageWork.class, "caching a build step", e);
+            Log.debug(StageWork.class, "caching a build step", e);
         }
     }
 

@@ -4,10 +4,10 @@ import io.queztl.api.Node;
 import io.queztl.api.VmEvent;
 import io.queztl.api.control.Follower;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.docker.cluster.ClusterEngines.Placement;
 import io.queztl.docker.http.DockerException;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.HashSet;
@@ -177,7 +177,7 @@ public final class Engines {
                 if (at.node() == null && local.find(first.state().id()) != null) {
                     throw e;
                 }
-                DebugLog.ended(Engines.class, "a request to the engine of a container", e);
+                Log.debug(Engines.class, "a request to the engine of a container", e);
                 TimeUnit.MILLISECONDS.sleep(RETRY_MILLIS);
             }
         }

@@ -2,10 +2,10 @@ package io.queztl.docker.cluster;
 
 import io.queztl.api.control.ExecFrames;
 import io.queztl.api.control.VmStream;
-import io.queztl.base.DebugLog;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -120,7 +120,7 @@ public final class Forwarder implements Routes.Interceptor {
         try {
             engine.close();
         } catch (IOException e) {
-            DebugLog.ended(Forwarder.class, "a forwarded request", e);
+            Log.debug(Forwarder.class, "a forwarded request", e);
         }
     }
 }

@@ -1,9 +1,9 @@
 package io.queztl.docker.container;
 
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.volume.Volumes;
+import io.queztl.linux.Log;
 import io.queztl.node.LocalNode;
 import io.queztl.store.vm.StoredVm;
 import java.nio.file.Files;
@@ -85,7 +85,7 @@ final class AutoRemoval {
             }
         } catch (CommandException e) {
             // It has migrated, or a client has removed it or started it again.
-            DebugLog.ended(AutoRemoval.class, "a container with --rm", e);
+            Log.debug(AutoRemoval.class, "a container with --rm", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -5,13 +5,13 @@ import io.queztl.api.spec.Restart;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.JsonObject;
 import io.queztl.docker.cluster.ContainerState;
 import io.queztl.docker.http.DockerException;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Log;
 import io.queztl.node.VmDamage;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.snapshot.SavedContainer;
@@ -99,7 +99,7 @@ public record Container(StoredVm vm, JsonObject about, Home home) {
                 members.putAll(new ContainerResources(host()).changesIn(spec()));
             }
         } catch (CommandException e) {
-            DebugLog.ended(Container.class, "the spec of a damaged container", e);
+            Log.debug(Container.class, "the spec of a damaged container", e);
         }
         return members;
     }

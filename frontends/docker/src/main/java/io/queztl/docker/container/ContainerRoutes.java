@@ -5,7 +5,6 @@ import io.queztl.api.StopOptions;
 import io.queztl.api.VmUpdate;
 import io.queztl.api.control.Operation;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.JsonObject;
@@ -16,6 +15,7 @@ import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Filters;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
+import io.queztl.linux.Log;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -120,7 +120,7 @@ public final class ContainerRoutes {
             containers.remove(container, true);
             containers.removeVolumes(container);
         } catch (CommandException | DockerException e) {
-            DebugLog.ended(ContainerRoutes.class, "a container with --rm that did not start", e);
+            Log.debug(ContainerRoutes.class, "a container with --rm that did not start", e);
         }
     }
 
@@ -304,7 +304,7 @@ public final class ContainerRoutes {
                 reclaimed += each.members().get("SizeRw") instanceof Long bytes ? bytes : 0;
                 done.add(each.id());
             } catch (CommandException e) {
-                DebugLog.ended(ContainerRoutes.class, "pruning a container on another node", e);
+                Log.debug(ContainerRoutes.class, "pruning a container on another node", e);
             }
         }
         exchange.json(200, Map.of("ContainersDeleted", done, "SpaceReclaimed", reclaimed));

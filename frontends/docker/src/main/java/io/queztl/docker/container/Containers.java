@@ -6,7 +6,6 @@ import io.queztl.api.control.Operation;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecBuilder;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.json.JsonObject;
 import io.queztl.base.process.InputSource;
@@ -23,6 +22,7 @@ import io.queztl.docker.network.Networks;
 import io.queztl.docker.volume.Volumes;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.oci.RootDisk;
+import io.queztl.linux.Log;
 import io.queztl.linux.Terminal;
 import io.queztl.node.LocalNode;
 import io.queztl.store.pool.Pool;
@@ -357,7 +357,7 @@ public final class Containers implements ImageUse {
             begun.values().removeIf(time -> System.nanoTime() - time > YOUNG_NANOS);
             begun.put(container.id(), System.nanoTime());
         } catch (CommandException e) {
-            DebugLog.ended(Containers.class, "the wait for a command that has already exited", e);
+            Log.debug(Containers.class, "the wait for a command that has already exited", e);
         }
     }
 
@@ -415,7 +415,7 @@ public final class Containers implements ImageUse {
             try {
                 autoRemoval.watch(container, Duration.ZERO);
             } catch (CommandException | DockerException e) {
-                DebugLog.ended(Containers.class, "a container with --rm", e);
+                Log.debug(Containers.class, "a container with --rm", e);
             }
         }
     }
@@ -456,7 +456,7 @@ public final class Containers implements ImageUse {
                 autoRemoval.watch(container, ARRIVAL_GRACE);
             }
         } catch (CommandException | DockerException e) {
-            DebugLog.ended(Containers.class, "a container with --rm", e);
+            Log.debug(Containers.class, "a container with --rm", e);
         }
     }
 

@@ -1,7 +1,7 @@
 package io.queztl.docker.grpc;
 
-import io.queztl.base.DebugLog;
 import io.queztl.base.process.NettySettings;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -116,7 +116,7 @@ final class Bridge implements AutoCloseable {
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable e) {
-            DebugLog.ended(Bridge.class, "writing to a client", new IOException(e));
+            Log.debug(Bridge.class, "writing to a client", new IOException(e));
             context.close();
         }
     }

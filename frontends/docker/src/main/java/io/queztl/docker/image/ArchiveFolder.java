@@ -2,11 +2,11 @@ package io.queztl.docker.image;
 
 import io.queztl.api.request.RequestException;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -44,7 +44,7 @@ public final class ArchiveFolder implements AutoCloseable {
         try {
             WorkFolder.clean(parent(home), PREFIX);
         } catch (IOException | CommandException e) {
-            DebugLog.ended(ArchiveFolder.class, "the cleaning of image archives", e);
+            Log.debug(ArchiveFolder.class, "the cleaning of image archives", e);
         }
     }
 

@@ -5,7 +5,6 @@ import io.queztl.api.control.Operation;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.json.JsonObject;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
@@ -13,6 +12,7 @@ import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
 import io.queztl.docker.image.StoredImages;
+import io.queztl.linux.Log;
 import io.queztl.linux.Reasons;
 import io.queztl.node.LocalNode;
 import io.queztl.store.snapshot.CloneSpec;
@@ -140,7 +140,7 @@ public final class ContainerCheckpoints {
         try {
             containers.runScript(container, "sync", null, OutputStream.nullOutputStream());
         } catch (IOException | CommandException e) {
-            DebugLog.ended(ContainerCheckpoints.class, "the sync before a checkpoint", e);
+            Log.debug(ContainerCheckpoints.class, "the sync before a checkpoint", e);
         }
     }
 

@@ -4,8 +4,8 @@ import io.queztl.api.control.Operation;
 import io.queztl.api.request.GuestOutput;
 import io.queztl.api.spec.Guest;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.process.ShellText;
+import io.queztl.linux.Log;
 import io.queztl.node.LocalNode;
 import io.queztl.store.vm.Health;
 import io.queztl.store.vm.OutputLog;
@@ -114,7 +114,7 @@ final class Readiness implements AutoCloseable {
                     out,
                     OutputStream.nullOutputStream());
         } catch (IOException | CommandException e) {
-            DebugLog.ended(Readiness.class, "a probe of a twin", e);
+            Log.debug(Readiness.class, "a probe of a twin", e);
         }
         Thread.sleep(50);
         if (!vm.running()) {

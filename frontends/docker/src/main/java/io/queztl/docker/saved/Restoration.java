@@ -3,11 +3,11 @@ package io.queztl.docker.saved;
 import io.queztl.api.resource.VolumeInfo;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VolumePaths;
-import io.queztl.base.DebugLog;
 import io.queztl.docker.container.Container;
 import io.queztl.guests.oci.RootDisk;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.LinuxException;
+import io.queztl.linux.Log;
 import io.queztl.linux.Names;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.snapshot.SavedContainer;
@@ -128,7 +128,7 @@ final class Restoration implements AutoCloseable {
             RootDisk.deleteSuperseded(vm.folder());
             PendingFiles.done(vm);
         } catch (IOException e) {
-            DebugLog.ended(Restoration.class, "the files of a container that was just removed", e);
+            Log.debug(Restoration.class, "the files of a container that was just removed", e);
         }
     }
 

@@ -2,13 +2,13 @@ package io.queztl.docker.saved;
 
 import io.queztl.api.spec.ContainerSetup;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.ContainerRoutes;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.container.ReadyLabel;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.HttpExchange;
+import io.queztl.linux.Log;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.vm.PendingFiles;
 import io.queztl.store.vm.ReadyNote;
@@ -146,7 +146,7 @@ public final class SavedStarts implements ContainerRoutes.Starter {
             Thread.sleep(SYNC_DELAY);
             files.sync();
         } catch (IOException | InterruptedException e) {
-            DebugLog.ended(SavedStarts.class, "the sync of a container's volumes", e);
+            Log.debug(SavedStarts.class, "the sync of a container's volumes", e);
         }
     }
 }

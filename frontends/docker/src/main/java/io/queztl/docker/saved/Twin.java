@@ -5,7 +5,6 @@ import io.queztl.api.VmDefinition;
 import io.queztl.api.control.Operation;
 import io.queztl.api.spec.HealthCheckSpec;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.DemoNode;
 import io.queztl.base.files.FileTrees;
@@ -14,6 +13,7 @@ import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.guests.oci.ImageMetadata;
 import io.queztl.guests.oci.RootDisk;
+import io.queztl.linux.Log;
 import io.queztl.node.Launcher;
 import io.queztl.node.LocalNode;
 import io.queztl.node.StartQueue;
@@ -123,7 +123,7 @@ final class Twin {
             Thread.sleep(delay);
             node.stop(vm.id(), StopOptions.FORCE);
         } catch (InterruptedException | CommandException e) {
-            DebugLog.ended(Twin.class, "the stop of a twin", e);
+            Log.debug(Twin.class, "the stop of a twin", e);
         }
     }
 

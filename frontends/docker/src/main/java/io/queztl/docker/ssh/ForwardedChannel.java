@@ -1,6 +1,6 @@
 package io.queztl.docker.ssh;
 
-import io.queztl.base.DebugLog;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.Socket;
@@ -63,7 +63,7 @@ final class ForwardedChannel extends AbstractClientChannel {
             receiveAll();
             CompletableFuture.anyOf(sent, clientClosed).join();
         } catch (IOException | IllegalStateException e) {
-            DebugLog.ended(ForwardedChannel.class, "a forwarded connection", e);
+            Log.debug(ForwardedChannel.class, "a forwarded connection", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
@@ -82,7 +82,7 @@ final class ForwardedChannel extends AbstractClientChannel {
         try {
             super.handleClose();
         } catch (IOException e) {
-            DebugLog.ended(ForwardedChannel.class, "a forwarded connection", e);
+            Log.debug(ForwardedChannel.class, "a forwarded connection", e);
         }
     }
 
@@ -109,7 +109,7 @@ final class ForwardedChannel extends AbstractClientChannel {
             }
             return true;
         } catch (IOException | InterruptedException | IllegalStateException e) {
-            DebugLog.ended(ForwardedChannel.class, "a forwarded connection", e);
+            Log.debug(ForwardedChannel.class, "a forwarded connection", e);
             received.add(END);
             return false;
         }

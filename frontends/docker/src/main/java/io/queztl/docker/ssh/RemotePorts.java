@@ -1,7 +1,7 @@
 package io.queztl.docker.ssh;
 
-import io.queztl.base.DebugLog;
 import io.queztl.base.process.ServiceLoop;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -79,7 +79,7 @@ final class RemotePorts implements RequestHandler<ConnectionService> {
         try {
             socket.close();
         } catch (IOException e) {
-            DebugLog.ended(RemotePorts.class, "a forwarded port", e);
+            Log.debug(RemotePorts.class, "a forwarded port", e);
         }
         return true;
     }

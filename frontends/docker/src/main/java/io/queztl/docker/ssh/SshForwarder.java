@@ -1,6 +1,6 @@
 package io.queztl.docker.ssh;
 
-import io.queztl.base.DebugLog;
+import io.queztl.linux.Log;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -180,7 +180,7 @@ public final class SshForwarder implements Closeable {
         try {
             server.stop(true);
         } catch (IOException e) {
-            DebugLog.ended(SshForwarder.class, "an SSH server", e);
+            Log.debug(SshForwarder.class, "an SSH server", e);
         }
         ports.close();
     }

@@ -4,8 +4,8 @@ import io.queztl.api.StreamRequest;
 import io.queztl.api.control.ExecFrames;
 import io.queztl.api.control.VmStream;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.docker.cluster.Engines;
+import io.queztl.linux.Log;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;
@@ -43,7 +43,7 @@ final class ContainerInput implements Closeable {
             try {
                 stream = engines.node().open(id, new StreamRequest.Attach());
             } catch (CommandException e) {
-                DebugLog.ended(ContainerInput.class, "attaching to a VM that is not running", e);
+                Log.debug(ContainerInput.class, "attaching to a VM that is not running", e);
                 TimeUnit.MILLISECONDS.sleep(CONNECT_MILLIS);
             }
         }

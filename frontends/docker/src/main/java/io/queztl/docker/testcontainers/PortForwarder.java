@@ -3,12 +3,12 @@ package io.queztl.docker.testcontainers;
 import io.queztl.api.control.Operation;
 import io.queztl.api.spec.HostGateway;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.json.JsonObject;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.ssh.SshForwarder;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.util.Map;
 import java.util.TreeMap;
@@ -68,7 +68,7 @@ final class PortForwarder implements BuiltinContainer {
         try {
             containers.list().forEach(this::send);
         } catch (IOException e) {
-            DebugLog.ended(PortForwarder.class, "ports for containers", e);
+            Log.debug(PortForwarder.class, "ports for containers", e);
         }
     }
 
@@ -89,7 +89,7 @@ final class PortForwarder implements BuiltinContainer {
             }
             containers.node().call(container.id(), new Operation.HostPorts(now));
         } catch (CommandException e) {
-            DebugLog.ended(PortForwarder.class, "ports for a container", e);
+            Log.debug(PortForwarder.class, "ports for a container", e);
         }
     }
 

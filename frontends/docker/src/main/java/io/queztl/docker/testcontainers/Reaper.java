@@ -1,13 +1,13 @@
 package io.queztl.docker.testcontainers;
 
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.process.ServiceLoop;
 import io.queztl.docker.cluster.ContainerQuery;
 import io.queztl.docker.cluster.MigratedContainers;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.http.DockerException;
+import io.queztl.linux.Log;
 import io.queztl.linux.PendingConnections;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -312,7 +312,7 @@ final class Reaper implements BuiltinContainer {
                 containers.volumes().removeUnused(labels);
                 containers.images().removeUnused(containers, labels);
             } catch (IOException | CommandException e) {
-                DebugLog.ended(Reaper.class, "removing the resources of a test session", e);
+                Log.debug(Reaper.class, "removing the resources of a test session", e);
             }
         }
     }
@@ -326,7 +326,7 @@ final class Reaper implements BuiltinContainer {
             try {
                 containers.migrated().remove(each, true);
             } catch (CommandException e) {
-                DebugLog.ended(Reaper.class, "removing a container on another node", e);
+                Log.debug(Reaper.class, "removing a container on another node", e);
             }
         }
     }
@@ -336,7 +336,7 @@ final class Reaper implements BuiltinContainer {
             containers.remove(container, true);
             containers.removeVolumes(container);
         } catch (CommandException | DockerException e) {
-            DebugLog.ended(Reaper.class, "removing a container of a test session", e);
+            Log.debug(Reaper.class, "removing a container of a test session", e);
         }
     }
 

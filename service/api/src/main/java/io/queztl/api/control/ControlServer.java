@@ -1,12 +1,12 @@
 package io.queztl.api.control;
 
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.json.FormatVersion;
 import io.queztl.base.json.JsonObject;
 import io.queztl.base.process.Privileges;
 import io.queztl.linux.Broker;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.SocketChannel;
@@ -88,7 +88,7 @@ public final class ControlServer implements AutoCloseable {
                 return;
             } catch (IOException e) {
                 // Possibly temporary, for example when the host is out of file descriptors.
-                DebugLog.ended(ControlServer.class, "an incoming connection", e);
+                Log.debug(ControlServer.class, "an incoming connection", e);
                 pause();
             }
         }
@@ -133,7 +133,7 @@ public final class ControlServer implements AutoCloseable {
                 } catch (ControlException e) {
                     connection.refuse(String.valueOf(e.getMessage()));
                 } catch (RuntimeException e) {
-                    DebugLog.ended(ControlServer.class, "a request", e);
+                    Log.debug(ControlServer.class, "a request", e);
                     connection.refuse("internal error in Queztl; please report it: " + e + ".");
                 }
                 peer.since = System.nanoTime();
@@ -143,7 +143,7 @@ public final class ControlServer implements AutoCloseable {
             // Closed by drop().
         } catch (IOException e) {
             // The client disconnected, or violated the protocol.
-            DebugLog.ended(ControlServer.class, "a control connection", e);
+            Log.debug(ControlServer.class, "a control connection", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } finally {

@@ -7,9 +7,9 @@ import static io.queztl.linux.AccessRules.LISTEN;
 import static io.queztl.linux.AccessRules.NEW;
 import static io.queztl.linux.AccessRules.OWN;
 
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.linux.AccessRules;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -65,7 +65,7 @@ final class Grant implements AutoCloseable {
                 channel.write(ByteBuffer.wrap(rules.encode()));
             }
         } catch (IOException | InvalidPathException e) {
-            DebugLog.ended(Grant.class, "a grant to a VM", e);
+            Log.debug(Grant.class, "a grant to a VM", e);
         }
     }
 
@@ -116,7 +116,7 @@ final class Grant implements AutoCloseable {
                 Files.deleteIfExists(file);
             }
         } catch (IOException e) {
-            DebugLog.ended(Grant.class, "a grant to a VM", e);
+            Log.debug(Grant.class, "a grant to a VM", e);
         }
     }
 }

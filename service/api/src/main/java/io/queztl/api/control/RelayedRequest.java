@@ -1,10 +1,10 @@
 package io.queztl.api.control;
 
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.json.JsonObject;
 import io.queztl.base.json.RecordJson;
 import io.queztl.linux.DescriptorSocket;
+import io.queztl.linux.Log;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -82,7 +82,7 @@ public final class RelayedRequest {
         try {
             int _ = in.read();
         } catch (IOException e) {
-            DebugLog.ended(RelayedRequest.class, "the connection to the broker", e);
+            Log.debug(RelayedRequest.class, "the connection to the broker", e);
         }
     }
 }

@@ -1,6 +1,6 @@
 package io.queztl.api.request;
 
-import io.queztl.base.DebugLog;
+import io.queztl.linux.Log;
 import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
@@ -30,7 +30,7 @@ public final class Deadline implements AutoCloseable {
         try {
             connection.close();
         } catch (IOException e) {
-            DebugLog.ended(Deadline.class, "a slow connection", e);
+            Log.debug(Deadline.class, "a slow connection", e);
         }
     }
 

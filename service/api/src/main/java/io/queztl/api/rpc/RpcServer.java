@@ -2,10 +2,10 @@ package io.queztl.api.rpc;
 
 import io.queztl.api.control.ExecFrames;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.RecordJson;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.lang.reflect.Method;
 import java.time.Duration;
@@ -106,7 +106,7 @@ public final class RpcServer {
                 }
             }
         } catch (IOException e) {
-            DebugLog.ended(RpcServer.class, "a connection", e);
+            Log.debug(RpcServer.class, "a connection", e);
         } finally {
             if (call != null) {
                 call.abandon();

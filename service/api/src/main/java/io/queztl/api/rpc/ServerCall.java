@@ -4,10 +4,10 @@ import io.queztl.api.control.ExecFrames;
 import io.queztl.api.control.Follower;
 import io.queztl.api.control.VmStream;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.json.FormatVersion;
 import io.queztl.base.json.RecordJson;
+import io.queztl.linux.Log;
 import io.queztl.vmm.config.VmException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -205,7 +205,7 @@ final class ServerCall {
                 fail(e);
             } catch (IOException e) {
                 // The stream may still have frames for the client, such as an exit status.
-                DebugLog.ended(ServerCall.class, "the input of a stream", e);
+                Log.debug(ServerCall.class, "the input of a stream", e);
             }
         }
     }
@@ -247,7 +247,7 @@ final class ServerCall {
             try {
                 open.close();
             } catch (IOException e) {
-                DebugLog.ended(ServerCall.class, "a stream", e);
+                Log.debug(ServerCall.class, "a stream", e);
             }
         }
     }

@@ -1,11 +1,11 @@
 package io.queztl.base.files;
 
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.linux.FileLocks;
 import io.queztl.linux.HostFile;
 import io.queztl.linux.LinuxException;
+import io.queztl.linux.Log;
 import io.queztl.linux.UsableMemory;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -72,7 +72,7 @@ public final class MemoryPromise implements AutoCloseable {
             }
         } catch (IOException | CommandException | LinuxException e) {
             // A VM also runs without a runtime folder.
-            DebugLog.ended(MemoryPromise.class, "the admission of a VM", e);
+            Log.debug(MemoryPromise.class, "the admission of a VM", e);
         }
         return UNLIMITED;
     }

@@ -1,11 +1,11 @@
 package io.queztl.base.process;
 
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.DemoNode;
 import io.queztl.base.files.Home;
+import io.queztl.linux.Log;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
@@ -190,7 +190,7 @@ public final class AotCache {
                 start(builder);
             }
         } catch (IOException | CommandException e) {
-            DebugLog.ended(AotCache.class, "a training run for the daemon's AOT cache", e);
+            Log.debug(AotCache.class, "a training run for the daemon's AOT cache", e);
         }
     }
 
@@ -247,7 +247,7 @@ public final class AotCache {
                 trainClassPath(home);
             }
         } catch (IOException | CommandException e) {
-            DebugLog.ended(AotCache.class, "a training run for the AOT cache", e);
+            Log.debug(AotCache.class, "a training run for the AOT cache", e);
         }
     }
 

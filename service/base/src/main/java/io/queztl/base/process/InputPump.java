@@ -1,6 +1,6 @@
 package io.queztl.base.process;
 
-import io.queztl.base.DebugLog;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
@@ -70,7 +70,7 @@ public final class InputPump {
             }
         } catch (IOException e) {
             // The program has exited, or the input failed.
-            DebugLog.ended(InputPump.class, "a program's input", e);
+            Log.debug(InputPump.class, "a program's input", e);
             end();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -12,7 +12,6 @@ import io.queztl.api.backup.ScheduleInfo;
 import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.cluster.NodeInfo;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.Failpoints;
@@ -20,6 +19,7 @@ import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.ClusterStore;
 import io.queztl.cluster.state.TokenChange;
+import io.queztl.linux.Log;
 import io.queztl.node.LocalNode;
 import io.queztl.node.VmRegistry;
 import io.queztl.store.backup.BackupWriter;
@@ -352,7 +352,7 @@ public final class Backups implements BackupService, AutoCloseable {
                         all.addAll(member().of(other.name()).schedules(false));
                     }
                 } catch (CommandException e) {
-                    DebugLog.ended(Backups.class, "listing the schedules of another node", e);
+                    Log.debug(Backups.class, "listing the schedules of another node", e);
                 }
             }
         }

@@ -2,10 +2,10 @@ package io.queztl.cluster.backup;
 
 import io.queztl.api.backup.BackupSchedule;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.process.ServiceLoop;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Log;
 import io.queztl.store.backup.StoredSchedule;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
@@ -85,7 +85,7 @@ final class Schedules {
                         try {
                             runIfDue(vm);
                         } catch (IOException e) {
-                            DebugLog.ended(
+                            Log.debug(
                                     Schedules.class, "a schedule", e); // lists and metrics show it
                         }
                     }

@@ -1,11 +1,11 @@
 package io.queztl.cluster.checkpoint;
 
-import io.queztl.base.DebugLog;
 import io.queztl.cluster.checkpoint.CheckpointRecovery.Age;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.CheckpointHolders;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.linux.Log;
 import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.Lineage;
 import io.queztl.store.vm.Place;
@@ -126,7 +126,7 @@ final class Ancestry {
                     tracker.stored();
                 } catch (IOException e) {
                     // The disk is failing, and the checkpoint may be all that remains.
-                    DebugLog.ended(Ancestry.class, "storing a lineage", e);
+                    Log.debug(Ancestry.class, "storing a lineage", e);
                 }
                 // A migration that has begun meanwhile may have copied the old file.
                 if (Objects.equals(migration, migration(vm))) {

@@ -5,7 +5,6 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
@@ -14,6 +13,7 @@ import io.queztl.cluster.content.ContentReceiver;
 import io.queztl.cluster.migration.FolderSurvey;
 import io.queztl.images.disk.DiskUnits;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Log;
 import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.CheckpointCopy;
 import io.queztl.store.checkpoint.Lineage;
@@ -71,7 +71,7 @@ final class FolderRestore {
                 return VmSpecJson.read(members, "the checkpoint", home);
             }
         } catch (Json.SyntaxException e) {
-            DebugLog.ended(FolderRestore.class, "the description in a checkpoint", e);
+            Log.debug(FolderRestore.class, "the description in a checkpoint", e);
         }
         throw CommandException.usage("the checkpoint has an invalid description of its VM.");
     }

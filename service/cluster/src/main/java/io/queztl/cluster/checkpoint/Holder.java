@@ -3,12 +3,12 @@ package io.queztl.cluster.checkpoint;
 import io.queztl.api.control.VmStream;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.content.Download;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.linux.Log;
 import io.queztl.linux.Reasons;
 import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.CheckpointCopy;
@@ -348,7 +348,7 @@ final class Holder implements CheckpointPeer {
             }
             return present != null;
         } catch (IOException | CommandException e) {
-            DebugLog.ended(Holder.class, "comparing a checkpoint, which stays", e);
+            Log.debug(Holder.class, "comparing a checkpoint, which stays", e);
             return false;
         }
     }

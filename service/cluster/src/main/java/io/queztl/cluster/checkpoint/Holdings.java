@@ -1,10 +1,10 @@
 package io.queztl.cluster.checkpoint;
 
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.linux.DataMap;
+import io.queztl.linux.Log;
 import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.CheckpointCopy;
 import io.queztl.store.checkpoint.CopyUpdate;
@@ -134,7 +134,7 @@ final class Holdings implements AutoCloseable {
         try (CheckpointCopy _ = copy) {
             // Closing ends the update in progress.
         } catch (IOException e) {
-            DebugLog.ended(Holdings.class, "a checkpoint", e);
+            Log.debug(Holdings.class, "a checkpoint", e);
         }
     }
 

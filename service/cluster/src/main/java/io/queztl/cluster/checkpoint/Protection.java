@@ -1,12 +1,12 @@
 package io.queztl.cluster.checkpoint;
 
-import io.queztl.base.DebugLog;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.CheckpointHolders.Holders;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.Member;
 import io.queztl.cluster.state.Setting;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.linux.Log;
 import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.CheckpointStatus;
 import io.queztl.store.vm.Place;
@@ -227,7 +227,7 @@ final class Protection implements Feed.Listener, AutoCloseable {
             status.write(vm);
         } catch (IOException e) {
             // The VM is being deleted, or the disk is full. The old status only looks older.
-            DebugLog.ended(Protection.class, "the status of a checkpoint", e);
+            Log.debug(Protection.class, "the status of a checkpoint", e);
         }
     }
 

@@ -2,7 +2,7 @@ package io.queztl.cluster.content;
 
 import io.queztl.api.control.VmStream;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
+import io.queztl.linux.Log;
 import io.queztl.store.transfer.TreeSink;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
@@ -67,7 +67,7 @@ public final class Upload {
                 reply.completeExceptionally(e);
             }
         } catch (IOException e) {
-            DebugLog.ended(Upload.class, "an upload", e);
+            Log.debug(Upload.class, "an upload", e);
         }
     }
 }

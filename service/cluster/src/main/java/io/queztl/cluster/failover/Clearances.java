@@ -1,9 +1,9 @@
 package io.queztl.cluster.failover;
 
-import io.queztl.base.DebugLog;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.linux.BootClock;
+import io.queztl.linux.Log;
 import io.queztl.store.cluster.Clearance;
 import java.io.IOException;
 import java.util.Map;
@@ -59,7 +59,7 @@ final class Clearances {
                 writtenNanos = System.nanoTime();
             }
         } catch (IOException e) {
-            DebugLog.ended(Clearances.class, "writing the clearance", e);
+            Log.debug(Clearances.class, "writing the clearance", e);
         }
     }
 }

@@ -2,7 +2,6 @@ package io.queztl.cluster.failover;
 
 import io.queztl.api.VmDefinition;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.NodeHealth;
@@ -18,6 +17,7 @@ import io.queztl.cluster.state.Leadership;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.cluster.view.NodeLoads;
 import io.queztl.cluster.view.VmRecords;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.List;
@@ -146,7 +146,7 @@ final class FailoverLeader implements LeaseService {
             if (e.code() == ErrorCode.UNAVAILABLE) {
                 throw e;
             }
-            DebugLog.ended(FailoverLeader.class, "a step for a VM that has changed", e);
+            Log.debug(FailoverLeader.class, "a step for a VM that has changed", e);
         }
     }
 
@@ -177,6 +177,6 @@ final class FailoverLeader implements LeaseService {
                 busy,
                 vm.id(),
                 task,
-                e -> DebugLog.ended(FailoverLeader.class, "ending a migration", e));
+                e -> Log.debug(FailoverLeader.class, "ending a migration", e));
     }
 }

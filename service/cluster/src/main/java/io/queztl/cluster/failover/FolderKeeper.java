@@ -2,7 +2,6 @@ package io.queztl.cluster.failover;
 
 import io.queztl.api.spec.PlacementSpec;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.checkpoint.CheckpointRecovery;
 import io.queztl.cluster.member.Cluster;
@@ -11,6 +10,7 @@ import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.Damage;
 import io.queztl.cluster.state.FailoverChange;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.linux.Log;
 import io.queztl.store.vm.Place;
 import io.queztl.store.vm.Restarts;
 import io.queztl.store.vm.StoredVm;
@@ -178,7 +178,7 @@ final class FolderKeeper {
         try {
             return store.folders();
         } catch (CommandException e) {
-            DebugLog.ended(FolderKeeper.class, "listing the folders", e);
+            Log.debug(FolderKeeper.class, "listing the folders", e);
             return List.of();
         }
     }

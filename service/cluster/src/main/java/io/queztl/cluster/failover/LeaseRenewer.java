@@ -1,12 +1,12 @@
 package io.queztl.cluster.failover;
 
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.Change;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.FailoverChange;
 import io.queztl.linux.BootClock;
+import io.queztl.linux.Log;
 import io.queztl.store.cluster.Lease;
 import io.queztl.store.cluster.LeaseFile;
 import java.io.IOException;
@@ -72,7 +72,7 @@ final class LeaseRenewer {
                         try {
                             ask(way, request, granted);
                         } catch (CommandException | InterruptedException e) {
-                            DebugLog.ended(LeaseRenewer.class, "a request for a lease", e);
+                            Log.debug(LeaseRenewer.class, "a request for a lease", e);
                         } finally {
                             slots.release();
                         }
@@ -161,7 +161,7 @@ final class LeaseRenewer {
                                             granted);
                                 } while (!granted.await(200, TimeUnit.MILLISECONDS));
                             } catch (CommandException | InterruptedException e) {
-                                DebugLog.ended(LeaseRenewer.class, "a request for a grace", e);
+                                Log.debug(LeaseRenewer.class, "a request for a grace", e);
                             }
                         });
         try {

@@ -4,7 +4,6 @@ import io.queztl.api.HostUsage;
 import io.queztl.api.StopOptions;
 import io.queztl.api.VmInfo;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.group.Sighting.Condition;
 import io.queztl.cluster.member.Cluster;
@@ -14,6 +13,7 @@ import io.queztl.cluster.state.Group;
 import io.queztl.cluster.state.GroupMember;
 import io.queztl.cluster.state.GroupMember.Phase;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.linux.Log;
 import io.queztl.node.LocalNode;
 import io.queztl.node.VmRegistry;
 import io.queztl.store.network.Reservation;
@@ -157,7 +157,7 @@ final class LocalMembers {
             try {
                 task.run();
             } catch (IOException | CommandException e) {
-                DebugLog.ended(LocalMembers.class, "a step of a group's VM, which is repeated", e);
+                Log.debug(LocalMembers.class, "a step of a group's VM, which is repeated", e);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
             } finally {

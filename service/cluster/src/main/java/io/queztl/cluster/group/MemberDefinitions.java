@@ -12,12 +12,12 @@ import io.queztl.api.spec.HealthCheckSpec;
 import io.queztl.api.spec.Restart;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.cluster.state.Group;
 import io.queztl.cluster.state.GroupMember;
+import io.queztl.linux.Log;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
@@ -160,7 +160,7 @@ final class MemberDefinitions {
                 return VmDefinitionJson.readDescription(members, "the group's definition", home);
             }
         } catch (Json.SyntaxException e) {
-            DebugLog.ended(MemberDefinitions.class, "reading the definition of a group", e);
+            Log.debug(MemberDefinitions.class, "reading the definition of a group", e);
         }
         throw new CommandException(
                 ErrorCode.INTERNAL, "the group's definition is invalid; create the group again.");

@@ -1,8 +1,8 @@
 package io.queztl.cluster.member;
 
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
+import io.queztl.linux.Log;
 import io.queztl.linux.Reasons;
 import io.queztl.store.cluster.MemberFile;
 import java.io.IOException;
@@ -84,7 +84,7 @@ final class DiskProbe {
                             StandardOpenOption.DELETE_ON_CLOSE)) {
                 channel.force(true);
             } catch (NoSuchFileException e) {
-                DebugLog.ended(DiskProbe.class, "probing a folder that is not there", e);
+                Log.debug(DiskProbe.class, "probing a folder that is not there", e);
             } catch (IOException e) {
                 String reason = Reasons.of(e);
                 // A process that is out of descriptors can open nothing.

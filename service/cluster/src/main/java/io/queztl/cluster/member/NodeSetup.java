@@ -4,7 +4,6 @@ import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.cluster.NodeName;
 import io.queztl.api.rpc.RpcClient;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.FileTrees;
@@ -21,6 +20,7 @@ import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.Member;
 import io.queztl.cluster.state.MemberChange;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Log;
 import io.queztl.store.cluster.Clearance;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.Removals;
@@ -226,7 +226,7 @@ final class NodeSetup {
                     vm.newcomer(true);
                 }
             } catch (CommandException e) {
-                DebugLog.ended(NodeSetup.class, "reading a damaged VM, which does not start", e);
+                Log.debug(NodeSetup.class, "reading a damaged VM, which does not start", e);
             }
         }
     }

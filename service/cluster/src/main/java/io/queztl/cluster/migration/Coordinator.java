@@ -13,7 +13,6 @@ import io.queztl.api.migration.SendRequest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.process.Failpoints;
 import io.queztl.cluster.content.ContentPeer;
@@ -29,6 +28,7 @@ import io.queztl.cluster.state.MigrationChange;
 import io.queztl.cluster.state.PlacementRules;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.cluster.view.VmOwner;
+import io.queztl.linux.Log;
 import io.queztl.node.migration.MigrationEndpoint;
 import io.queztl.store.transfer.ContentStore;
 import io.queztl.store.transfer.FileSender;
@@ -383,7 +383,7 @@ final class Coordinator {
                 Thread.sleep(POLL_MILLIS);
             }
         } catch (IOException | CommandException e) {
-            DebugLog.ended(
+            Log.debug(
                     Coordinator.class, "the end of a migration; the reconciler repeats it", e);
         }
     }

@@ -9,13 +9,13 @@ import io.queztl.api.cluster.MigrationResult;
 import io.queztl.api.cluster.NodeLending;
 import io.queztl.api.control.Operation;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.scheduler.Demand;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.linux.Log;
 import io.queztl.node.migration.MigrationEndpoint;
 import io.queztl.store.vm.Anchors;
 import io.queztl.store.vm.Place;
@@ -284,7 +284,7 @@ final class Departures implements MigrationSource {
                     .mapToInt(Anchors.Entry::connections)
                     .sum();
         } catch (IOException e) {
-            DebugLog.ended(Departures.class, "counting relayed connections", e);
+            Log.debug(Departures.class, "counting relayed connections", e);
             return 0;
         }
     }

@@ -9,7 +9,6 @@ import io.queztl.api.cluster.MigrationResult;
 import io.queztl.api.spec.AcceleratorChoice;
 import io.queztl.api.spec.PlacementSpec;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.cluster.scheduler.Decision;
 import io.queztl.cluster.scheduler.NodeLoad;
 import io.queztl.cluster.scheduler.Scheduler;
@@ -20,6 +19,7 @@ import io.queztl.cluster.state.Group;
 import io.queztl.cluster.state.Groups;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.cluster.view.Reasons;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -182,7 +182,7 @@ final class Drain {
             try {
                 return target(vm, measured, AcceleratorChoice.KVM);
             } catch (CommandException e) {
-                DebugLog.ended(Drain.class, "the search for a node with a suitable KVM", e);
+                Log.debug(Drain.class, "the search for a node with a suitable KVM", e);
             }
         }
         return target(vm, measured, options.accelerator());

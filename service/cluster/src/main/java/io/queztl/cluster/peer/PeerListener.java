@@ -2,10 +2,10 @@ package io.queztl.cluster.peer;
 
 import io.queztl.api.rpc.RpcConnection;
 import io.queztl.api.rpc.RpcServer;
-import io.queztl.base.DebugLog;
 import io.queztl.base.tls.Identity;
 import io.queztl.base.tls.MutualTls;
 import io.queztl.base.tls.TlsConnection;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
@@ -111,7 +111,7 @@ public final class PeerListener implements AutoCloseable {
             }
             server.serve(RpcConnection.over(connection), () -> isMember.test(connection.peer()));
         } catch (IOException e) {
-            DebugLog.ended(PeerListener.class, "a handshake", e);
+            Log.debug(PeerListener.class, "a handshake", e);
         } finally {
             strangers.remove(socket);
             open.remove(socket);

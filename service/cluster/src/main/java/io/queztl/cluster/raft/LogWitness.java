@@ -1,7 +1,7 @@
 package io.queztl.cluster.raft;
 
-import io.queztl.base.DebugLog;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,7 +26,7 @@ final class LogWitness {
             position = Long.parseLong(words[0]);
             foreign = words.length < 2 || !words[1].equals(identity(file));
         } catch (IOException | NumberFormatException e) {
-            DebugLog.ended(
+            Log.debug(
                     LogWitness.class, "reading the mark, which an older Queztl did not write", e);
         }
         copied = foreign;

@@ -1,7 +1,6 @@
 package io.queztl.cluster.raft;
 
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.process.ServiceLoop;
 import io.queztl.cluster.replica.Entry;
@@ -15,6 +14,7 @@ import io.queztl.cluster.state.Leadership;
 import io.queztl.cluster.state.Member;
 import io.queztl.cluster.state.MemberChange;
 import io.queztl.cluster.state.Seat;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -239,7 +239,7 @@ public final class RaftStore implements ClusterStore, AutoCloseable {
             if (e.code() == ErrorCode.INTERNAL) {
                 throw e;
             }
-            DebugLog.ended(RaftStore.class, "following a member", e);
+            Log.debug(RaftStore.class, "following a member", e);
             Thread.sleep(RETRY);
         }
         return true;

@@ -1,11 +1,11 @@
 package io.queztl.cluster.raft;
 
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.FileTrees;
 import io.queztl.cluster.replica.Ledger;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.Seat;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -91,7 +91,7 @@ final class VoterDuty {
             try {
                 mark.write(running.position());
             } catch (IOException e) {
-                DebugLog.ended(VoterDuty.class, "marking the log, which is tried again", e);
+                Log.debug(VoterDuty.class, "marking the log, which is tried again", e);
             }
         }
         boolean leads = running != null && running.leaderTerm() > 0;
@@ -329,7 +329,7 @@ final class VoterDuty {
             return true;
         } catch (IOException | CommandException e) {
             // The next leader, or the next pass, continues from the same state.
-            DebugLog.ended(VoterDuty.class, "a change of the voters", e);
+            Log.debug(VoterDuty.class, "a change of the voters", e);
             Thread.sleep(IDLE);
             return false;
         }

@@ -2,11 +2,11 @@ package io.queztl.cluster.storage;
 
 import io.queztl.api.resource.VolumeInfo;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.ClusterPart;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.Volumes;
+import io.queztl.linux.Log;
 import io.queztl.store.volume.VolumeStore;
 import java.nio.file.Files;
 import java.time.Instant;
@@ -74,7 +74,7 @@ public final class VolumeMirror implements ClusterPart {
                     store.remove(volume);
                 }
             } catch (CommandException e) {
-                DebugLog.ended(VolumeMirror.class, "the removal of a volume's entry", e);
+                Log.debug(VolumeMirror.class, "the removal of a volume's entry", e);
                 done = false;
             }
         }

@@ -4,12 +4,12 @@ import io.queztl.api.Node;
 import io.queztl.api.VmInfo;
 import io.queztl.api.VmUpdate;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.VmChange;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -134,7 +134,7 @@ final class ClusterNames {
         try {
             owner(cluster, vm.node()).update(vm.id(), VmUpdate.NONE.withName(vm.name()));
         } catch (CommandException | IOException e) {
-            DebugLog.ended(ClusterNames.class, "the return of a name", e);
+            Log.debug(ClusterNames.class, "the return of a name", e);
         }
     }
 }

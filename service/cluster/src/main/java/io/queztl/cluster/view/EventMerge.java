@@ -3,8 +3,8 @@ package io.queztl.cluster.view;
 import io.queztl.api.VmEvent;
 import io.queztl.api.control.Follower;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.cluster.member.Cluster;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -141,7 +141,7 @@ final class EventMerge {
                     try {
                         VmLocator.node(cluster, node).watch(resumeAt, this::queue, () -> !stopped);
                     } catch (CommandException | IOException e) {
-                        DebugLog.ended(EventMerge.class, "the events of " + node, e);
+                        Log.debug(EventMerge.class, "the events of " + node, e);
                     }
                     Thread.sleep(RETRY);
                 }

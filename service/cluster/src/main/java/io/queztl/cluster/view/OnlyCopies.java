@@ -4,13 +4,13 @@ import io.queztl.api.Node;
 import io.queztl.api.VmInfo;
 import io.queztl.api.resource.VolumeInfo;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.content.DataPeer;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.MemberChange;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -54,7 +54,7 @@ final class OnlyCopies {
             if (e.code() != ErrorCode.UNAVAILABLE) {
                 throw e;
             }
-            DebugLog.ended(OnlyCopies.class, "a question to a member of an earlier version", e);
+            Log.debug(OnlyCopies.class, "a question to a member of an earlier version", e);
         }
         if (!data.isEmpty()) {
             throw new CommandException(

@@ -1,11 +1,11 @@
 package io.queztl.cluster.view;
 
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.cluster.state.Change;
 import io.queztl.cluster.state.ClusterStore;
 import io.queztl.cluster.state.VmChange;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.linux.Log;
 
 /** Records why VMs are where they are. */
 public final class Reasons {
@@ -23,7 +23,7 @@ public final class Reasons {
                 store.commit(change);
             }
         } catch (CommandException e) {
-            DebugLog.ended(Reasons.class, "recording why a VM is on its node", e);
+            Log.debug(Reasons.class, "recording why a VM is on its node", e);
         }
     }
 }

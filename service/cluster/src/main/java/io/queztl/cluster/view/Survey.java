@@ -1,8 +1,8 @@
 package io.queztl.cluster.view;
 
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.cluster.member.Cluster;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Collection;
@@ -89,9 +89,9 @@ public final class Survey<T> {
                             && !(bug instanceof CommandException)) {
                         throw bug;
                     }
-                    DebugLog.ended(Survey.class, "a question to " + each.getKey(), e);
+                    Log.debug(Survey.class, "a question to " + each.getKey(), e);
                 } catch (TimeoutException e) {
-                    DebugLog.ended(Survey.class, "a question to " + each.getKey(), e);
+                    Log.debug(Survey.class, "a question to " + each.getKey(), e);
                 }
             }
         } finally {

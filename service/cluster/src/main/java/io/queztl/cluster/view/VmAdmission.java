@@ -2,7 +2,6 @@ package io.queztl.cluster.view;
 
 import io.queztl.api.VmDefinition;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.Creations;
@@ -10,6 +9,7 @@ import io.queztl.cluster.network.VmNetworking;
 import io.queztl.cluster.scheduler.Demand;
 import io.queztl.cluster.state.VmChange;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.linux.Log;
 import io.queztl.node.VmRegistry;
 import io.queztl.store.vm.VmStore;
 import java.io.IOException;
@@ -160,7 +160,7 @@ final class VmAdmission {
                         .commit(new VmChange.RemoveVm(record.id(), record.node(), record.epoch()));
             }
         } catch (CommandException e) {
-            DebugLog.ended(VmAdmission.class, "the removal of a record", e); // reconciled later
+            Log.debug(VmAdmission.class, "the removal of a record", e); // reconciled later
         }
         if (displaced != null) {
             names.undo(displaced);

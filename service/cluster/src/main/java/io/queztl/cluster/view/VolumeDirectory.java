@@ -5,11 +5,11 @@ import io.queztl.api.VmDefinition;
 import io.queztl.api.resource.VolumeInfo;
 import io.queztl.api.spec.DiskVolumes;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.ClusterPart;
 import io.queztl.cluster.state.ClusterState;
+import io.queztl.linux.Log;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.VmFile;
 import java.io.IOException;
@@ -53,7 +53,7 @@ final class VolumeDirectory implements ClusterPart {
         try {
             known = VmFile.read(file, Known.class).nodes();
         } catch (IOException e) {
-            DebugLog.ended(VolumeDirectory.class, "reading the other members' volumes", e);
+            Log.debug(VolumeDirectory.class, "reading the other members' volumes", e);
         }
     }
 
@@ -94,7 +94,7 @@ final class VolumeDirectory implements ClusterPart {
         try {
             VmFile.write(file, new Known(next));
         } catch (IOException e) {
-            DebugLog.ended(VolumeDirectory.class, "recording the other members' volumes", e);
+            Log.debug(VolumeDirectory.class, "recording the other members' volumes", e);
         }
     }
 

@@ -1,9 +1,9 @@
 package io.queztl.guests.oci;
 
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -135,7 +135,7 @@ public final class CacheDisks {
                 }
             } catch (IOException | CommandException e) {
                 // The next step begins with an empty cache.
-                DebugLog.ended(CacheDisks.class, "storing a cache mount", e);
+                Log.debug(CacheDisks.class, "storing a cache mount", e);
             } finally {
                 synchronized (LEASED) {
                     reserved.forEach(LEASED::remove);

@@ -9,8 +9,8 @@ import io.queztl.api.cluster.DrainResult;
 import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.cluster.NodeInfo;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -205,7 +205,7 @@ public final class RollingUpdate {
                     return now;
                 }
             } catch (IOException | CommandException e) {
-                DebugLog.ended(RollingUpdate.class, "a question to a node that reboots", e);
+                Log.debug(RollingUpdate.class, "a question to a node that reboots", e);
             }
         }
         throw new CommandException(

@@ -5,7 +5,7 @@ import io.queztl.api.appliance.SystemVersion;
 import io.queztl.api.control.ExecFrames;
 import io.queztl.api.control.VmStream;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
+import io.queztl.linux.Log;
 import io.queztl.linux.Reasons;
 import java.io.Closeable;
 import java.io.IOException;
@@ -81,7 +81,7 @@ public record UpdateFile(Path path, String version, String name) {
                 }
             }
         } catch (IOException e) {
-            DebugLog.ended(UpdateFile.class, "an upload", e);
+            Log.debug(UpdateFile.class, "an upload", e);
         }
     }
 }

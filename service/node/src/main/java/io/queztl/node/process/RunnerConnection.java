@@ -4,12 +4,12 @@ import io.queztl.api.LaunchEvent;
 import io.queztl.api.LaunchJson;
 import io.queztl.api.LaunchRequest;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.base.process.ShutdownHook;
 import io.queztl.linux.DescriptorSocket;
+import io.queztl.linux.Log;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
@@ -90,7 +90,7 @@ public final class RunnerConnection implements AutoCloseable {
             in.write(LaunchJson.write(request, home));
         } catch (IOException e) {
             // The process has ended, which the reader finds, too.
-            DebugLog.ended(RunnerConnection.class, "the launch request", e);
+            Log.debug(RunnerConnection.class, "the launch request", e);
         }
         return connection;
     }
@@ -118,7 +118,7 @@ public final class RunnerConnection implements AutoCloseable {
         try {
             transport.drainTo(events);
         } catch (IOException e) {
-            DebugLog.ended(RunnerConnection.class, "the events of a runner", e);
+            Log.debug(RunnerConnection.class, "the events of a runner", e);
         } finally {
             events.add(Optional.empty());
         }

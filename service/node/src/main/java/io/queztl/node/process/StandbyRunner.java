@@ -1,9 +1,9 @@
 package io.queztl.node.process;
 
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.FileIdentity;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.QueztlProgram;
+import io.queztl.linux.Log;
 import java.io.File;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -65,7 +65,7 @@ public final class StandbyRunner implements AutoCloseable {
             }
         } catch (IOException e) {
             // The next VM gets a runner of its own, whose start reports why that fails.
-            DebugLog.ended(StandbyRunner.class, "the start of a standby runner", e);
+            Log.debug(StandbyRunner.class, "the start of a standby runner", e);
         }
     }
 

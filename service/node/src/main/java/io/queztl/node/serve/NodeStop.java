@@ -8,7 +8,7 @@ import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.cluster.MigrationResult;
 import io.queztl.api.cluster.NodeInfo;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
+import io.queztl.linux.Log;
 import io.queztl.node.LocalNode;
 import io.queztl.store.vm.Place;
 import io.queztl.store.vm.StoredVm;
@@ -120,7 +120,7 @@ final class NodeStop {
         try {
             local.migrations().cancel(vm.id());
         } catch (CommandException e) {
-            DebugLog.ended(NodeStop.class, "cancelling a migration that may not exist", e);
+            Log.debug(NodeStop.class, "cancelling a migration that may not exist", e);
         }
     }
 

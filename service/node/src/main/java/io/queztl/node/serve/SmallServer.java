@@ -1,9 +1,9 @@
 package io.queztl.node.serve;
 
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.process.ServiceLoop;
+import io.queztl.linux.Log;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -77,7 +77,7 @@ final class SmallServer implements Closeable {
             socket.setSoTimeout(IDLE_MILLIS);
             handler.serve(socket);
         } catch (IOException e) {
-            DebugLog.ended(SmallServer.class, "a connection", e);
+            Log.debug(SmallServer.class, "a connection", e);
         } finally {
             open.remove(socket);
         }

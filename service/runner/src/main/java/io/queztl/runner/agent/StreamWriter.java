@@ -1,6 +1,6 @@
 package io.queztl.runner.agent;
 
-import io.queztl.base.DebugLog;
+import io.queztl.linux.Log;
 import io.queztl.machine.state.Bytes;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -155,7 +155,7 @@ final class StreamWriter {
             synchronized (this) {
                 failure = e;
             }
-            DebugLog.ended(StreamWriter.class, "the reader of a program's output", e);
+            Log.debug(StreamWriter.class, "the reader of a program's output", e);
             listener.failed();
         }
     }

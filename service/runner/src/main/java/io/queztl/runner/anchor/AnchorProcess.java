@@ -1,10 +1,10 @@
 package io.queztl.runner.anchor;
 
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.ShutdownHook;
 import io.queztl.devices.net.migration.NetworkSource;
 import io.queztl.linux.DescriptorSocket;
+import io.queztl.linux.Log;
 import io.queztl.store.vm.Anchors;
 import io.queztl.store.vm.CappedLog;
 import java.io.IOException;
@@ -65,7 +65,7 @@ public final class AnchorProcess {
                 anchors.record(vmId, vmName, flows, deadlineMillis);
             }
         } catch (IOException e) {
-            DebugLog.ended(AnchorProcess.class, "the anchor's record", e);
+            Log.debug(AnchorProcess.class, "the anchor's record", e);
         }
     }
 
@@ -85,7 +85,7 @@ public final class AnchorProcess {
             DescriptorSocket.replace(1, Path.of("/dev/null"));
             DescriptorSocket.replace(2, Path.of("/dev/null"));
         } catch (IOException e) {
-            DebugLog.ended(AnchorProcess.class, "the VM's log", e);
+            Log.debug(AnchorProcess.class, "the VM's log", e);
         }
         // Repeated, because some of the machine's threads end only when they next wake up.
         for (Duration pause = SHORT_LIFE; ; pause = pause.multipliedBy(2)) {

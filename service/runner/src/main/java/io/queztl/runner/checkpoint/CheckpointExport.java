@@ -3,12 +3,12 @@ package io.queztl.runner.checkpoint;
 import io.queztl.api.control.ControlConnection;
 import io.queztl.api.control.ControlException;
 import io.queztl.api.control.Operation;
-import io.queztl.base.DebugLog;
 import io.queztl.base.json.RecordJson;
 import io.queztl.images.disk.CopyBeforeWrite;
 import io.queztl.images.disk.DiskUnits;
 import io.queztl.images.disk.FrozenImage;
 import io.queztl.images.disk.MigratableImage;
+import io.queztl.linux.Log;
 import io.queztl.linux.Reasons;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.store.checkpoint.UnitStream;
@@ -183,7 +183,7 @@ public final class CheckpointExport {
                 connection.close();
             }
         } catch (IOException e) {
-            DebugLog.ended(CheckpointExport.class, "closing a silent connection", e);
+            Log.debug(CheckpointExport.class, "closing a silent connection", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -19,7 +19,6 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
@@ -29,6 +28,7 @@ import io.queztl.base.process.Privileges;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.linux.AccessRules;
+import io.queztl.linux.Log;
 import io.queztl.runner.nodes.NodeProcess;
 import io.queztl.runner.start.BootCache;
 import io.queztl.runner.start.BuiltVm;
@@ -204,7 +204,7 @@ public final class VmAccess {
                 addNetworks();
             }
         } catch (CommandException e) {
-            DebugLog.ended(VmAccess.class, "the search for the data folder and networks", e);
+            Log.debug(VmAccess.class, "the search for the data folder and networks", e);
         }
     }
 

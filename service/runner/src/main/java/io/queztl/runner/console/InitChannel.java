@@ -3,9 +3,9 @@ package io.queztl.runner.console;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.queztl.api.spec.SignalName;
-import io.queztl.base.DebugLog;
 import io.queztl.base.process.HostIo;
 import io.queztl.linux.LinuxException;
+import io.queztl.linux.Log;
 import io.queztl.linux.Terminal;
 import io.queztl.machine.time.Clock;
 import io.queztl.vmm.builder.VirtualMachine;
@@ -98,7 +98,7 @@ public final class InitChannel {
                 Thread.sleep(WINDOW_MILLIS);
             }
         } catch (LinuxException e) {
-            DebugLog.ended(InitChannel.class, "the terminal", e);
+            Log.debug(InitChannel.class, "the terminal", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

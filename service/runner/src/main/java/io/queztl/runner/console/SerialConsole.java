@@ -1,8 +1,8 @@
 package io.queztl.runner.console;
 
-import io.queztl.base.DebugLog;
 import io.queztl.base.process.EscapeFilter;
 import io.queztl.base.process.HostIo;
+import io.queztl.linux.Log;
 import io.queztl.linux.Terminal;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
@@ -74,7 +74,7 @@ final class SerialConsole implements AutoCloseable {
             }
         } catch (IOException e) {
             // Treated as the end of input.
-            DebugLog.ended(SerialConsole.class, "the console's input", e);
+            Log.debug(SerialConsole.class, "the console's input", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -5,8 +5,8 @@ import io.queztl.api.control.ControlException;
 import io.queztl.api.control.ExecFrames;
 import io.queztl.api.control.Operation;
 import io.queztl.api.spec.ProcessSettings;
-import io.queztl.base.DebugLog;
 import io.queztl.base.json.RecordJson;
+import io.queztl.linux.Log;
 import io.queztl.linux.Terminal;
 import io.queztl.runner.agent.AgentSession;
 import io.queztl.runner.agent.GuestAgent;
@@ -236,7 +236,7 @@ public final class ExecService {
             }
         } catch (IOException e) {
             // The client has disconnected.
-            DebugLog.ended(ExecService.class, "the client of an exec", e);
+            Log.debug(ExecService.class, "the client of an exec", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
@@ -276,7 +276,7 @@ public final class ExecService {
             }
         } catch (IOException e) {
             // The client has disconnected.
-            DebugLog.ended(ExecService.class, "the client of an exec", e);
+            Log.debug(ExecService.class, "the client of an exec", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -8,10 +8,10 @@ import io.queztl.api.spec.ProcessSettings;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.Home;
 import io.queztl.guests.oci.GuestSummary;
 import io.queztl.images.disk.NoRoomException;
+import io.queztl.linux.Log;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.runner.console.InitChannel;
 import io.queztl.runner.cpu.SelectedAccelerator;
@@ -168,7 +168,7 @@ public final class RunningVm {
                 running.runScript(limits.get().updateScript());
             }
         } catch (ControlException | InterruptedException e) {
-            DebugLog.ended(RunningVm.class, "an update of the cgroup's limits", e);
+            Log.debug(RunningVm.class, "an update of the cgroup's limits", e);
         }
     }
 

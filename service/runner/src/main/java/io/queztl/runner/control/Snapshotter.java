@@ -8,12 +8,12 @@ import io.queztl.api.needs.VmNeeds;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.QueztlVersion;
 import io.queztl.base.files.Home;
 import io.queztl.devices.virtio.net.VirtioNet;
 import io.queztl.guests.oci.ImageMetadata;
 import io.queztl.images.disk.NoRoomException;
+import io.queztl.linux.Log;
 import io.queztl.linux.Reasons;
 import io.queztl.store.snapshot.DiskChecksums;
 import io.queztl.store.snapshot.RestoredState;
@@ -105,7 +105,7 @@ public final class Snapshotter {
             try {
                 return SnapshotManifest.read(saved.snapshot(), home);
             } catch (CommandException e) {
-                DebugLog.ended(Snapshotter.class, "reading the snapshot of a restored VM", e);
+                Log.debug(Snapshotter.class, "reading the snapshot of a restored VM", e);
             }
         }
         return null;

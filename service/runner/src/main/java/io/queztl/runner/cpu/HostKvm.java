@@ -1,12 +1,12 @@
 package io.queztl.runner.cpu;
 
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.FileIdentity;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.KvmVerdict;
 import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.linux.BootClock;
+import io.queztl.linux.Log;
 import io.queztl.machine.cpu.Accelerator;
 import io.queztl.machine.cpu.AcceleratorException;
 import io.queztl.machine.cpu.AcceleratorProvider;
@@ -143,7 +143,7 @@ public final class HostKvm {
                             String.valueOf(finding.lasting()),
                             finding.explanation().replace('\n', ' ')));
         } catch (IOException | CommandException e) {
-            DebugLog.ended(HostKvm.class, "the caching of KVM's self-test", e);
+            Log.debug(HostKvm.class, "the caching of KVM's self-test", e);
         }
     }
 

@@ -1,13 +1,13 @@
 package io.queztl.runner.cpu;
 
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.Privileges;
 import io.queztl.emulator.TranslatedCode;
 import io.queztl.emulator.UntranslatedCode;
 import io.queztl.linux.Broker;
+import io.queztl.linux.Log;
 import io.queztl.store.snapshot.WarmStore;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -89,7 +89,7 @@ public final class TranslationCache implements AutoCloseable {
                 own.open(folder, key);
             }
         } catch (IOException | CommandException e) {
-            DebugLog.ended(TranslationCache.class, "the loading of translations", e);
+            Log.debug(TranslationCache.class, "the loading of translations", e);
         }
     }
 
@@ -125,7 +125,7 @@ public final class TranslationCache implements AutoCloseable {
                 }
             }
         } catch (IOException | InterruptedException | RuntimeException e) {
-            DebugLog.ended(TranslationCache.class, "the caching of translations", e);
+            Log.debug(TranslationCache.class, "the caching of translations", e);
         } finally {
             done.countDown();
         }
@@ -174,7 +174,7 @@ public final class TranslationCache implements AutoCloseable {
             try {
                 Runtime.getRuntime().addShutdownHook(new Thread(() -> await(done, grace)));
             } catch (IllegalStateException e) {
-                DebugLog.ended(TranslationCache.class, "the wait for translations", e);
+                Log.debug(TranslationCache.class, "the wait for translations", e);
             }
         }
     }

@@ -5,12 +5,12 @@ import io.queztl.api.spec.AcceleratorChoice;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.Failpoints;
 import io.queztl.linux.DescriptorSocket;
+import io.queztl.linux.Log;
 import io.queztl.machine.compute.ComputeService;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.runner.anchor.NetworkReceiver;
@@ -230,7 +230,7 @@ public final class IncomingMigration implements VmSource, AutoCloseable {
             Files.deleteIfExists(files.targetLog());
         } catch (IOException e) {
             // The node settles the migration, too.
-            DebugLog.ended(IncomingMigration.class, "the record of a VM's arrival", e);
+            Log.debug(IncomingMigration.class, "the record of a VM's arrival", e);
         }
         lock.arrived();
         CappedLog.watch(lock.vm().log());
@@ -242,7 +242,7 @@ public final class IncomingMigration implements VmSource, AutoCloseable {
             running.awaitComplete();
         } catch (IOException e) {
             // A failed post-copy ends the machine, with the reason in its outcome.
-            DebugLog.ended(IncomingMigration.class, "the post-copy of a VM", e);
+            Log.debug(IncomingMigration.class, "the post-copy of a VM", e);
         } finally {
             arrived.complete(null);
         }
@@ -332,7 +332,7 @@ public final class IncomingMigration implements VmSource, AutoCloseable {
                 DescriptorSocket.replace(STDOUT, lock.vm().log());
                 onLog.accept(lock.vm().log());
             } catch (IOException e) {
-                DebugLog.ended(IncomingMigration.class, "opening the log of a migrated VM", e);
+                Log.debug(IncomingMigration.class, "opening the log of a migrated VM", e);
             }
         }
 

@@ -4,13 +4,13 @@ import io.queztl.api.cluster.MigrationTicket;
 import io.queztl.api.migration.ListenRange;
 import io.queztl.api.migration.SendRequest;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.tls.Identity;
 import io.queztl.base.tls.MutualTls;
 import io.queztl.base.tls.TlsConnection;
 import io.queztl.emulator.jvm.CipherIntrinsics;
 import io.queztl.linux.ListenAddress;
+import io.queztl.linux.Log;
 import io.queztl.linux.PendingConnections;
 import io.queztl.vmm.migration.MigrationConnection;
 import java.io.IOException;
@@ -153,7 +153,7 @@ final class MigrationSockets {
                             .start(() -> admit(tcp));
                 }
             } catch (IOException e) {
-                DebugLog.ended(MigrationSockets.class, "the listener of a migration", e);
+                Log.debug(MigrationSockets.class, "the listener of a migration", e);
             }
         }
 
@@ -167,7 +167,7 @@ final class MigrationSockets {
                 }
             } catch (IOException e) {
                 handshakes.remove(tcp);
-                DebugLog.ended(MigrationSockets.class, "a connection to a migration's target", e);
+                Log.debug(MigrationSockets.class, "a connection to a migration's target", e);
             }
         }
 

@@ -4,10 +4,10 @@ import io.queztl.api.migration.MigrationStatus;
 import io.queztl.api.migration.MigrationStatus.Phase;
 import io.queztl.api.migration.SendRequest;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.Failpoints;
+import io.queztl.linux.Log;
 import io.queztl.machine.compute.ComputeService;
 import io.queztl.runner.anchor.AnchorProcess;
 import io.queztl.runner.anchor.NetworkSender;
@@ -176,7 +176,7 @@ final class OutgoingMigration {
             }
         } catch (IOException e) {
             // The folder stays marked as leaving until the node finishes the migration.
-            DebugLog.ended(OutgoingMigration.class, "the record of a VM's place", e);
+            Log.debug(OutgoingMigration.class, "the record of a VM's place", e);
         }
         update(last);
         if (holdsSwitchover) {
@@ -261,7 +261,7 @@ final class OutgoingMigration {
             try {
                 connection.closer().close();
             } catch (IOException e) {
-                DebugLog.ended(OutgoingMigration.class, "the connection of a migration", e);
+                Log.debug(OutgoingMigration.class, "the connection of a migration", e);
             }
         }
     }
@@ -298,7 +298,7 @@ final class OutgoingMigration {
         try {
             return Optional.of(vm.files().settle(id()));
         } catch (IOException e) {
-            DebugLog.ended(OutgoingMigration.class, "the verdict of a migration", e);
+            Log.debug(OutgoingMigration.class, "the verdict of a migration", e);
             return verdict.join();
         }
     }

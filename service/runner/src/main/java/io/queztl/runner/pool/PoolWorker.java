@@ -7,11 +7,11 @@ import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.Progress;
 import io.queztl.linux.DescriptorSocket;
+import io.queztl.linux.Log;
 import io.queztl.linux.Terminal;
 import io.queztl.runner.DetachedRun;
 import io.queztl.runner.EventChannel;
@@ -114,7 +114,7 @@ public final class PoolWorker {
         try {
             return client.receive();
         } catch (IOException e) {
-            DebugLog.ended(PoolWorker.class, "the connection to a client", e);
+            Log.debug(PoolWorker.class, "the connection to a client", e);
             return null;
         }
     }
@@ -134,7 +134,7 @@ public final class PoolWorker {
             }
             client.send(new byte[] {Pool.REJECTED});
         } catch (IOException | CommandException e) {
-            DebugLog.ended(PoolWorker.class, "an invalid request", e);
+            Log.debug(PoolWorker.class, "an invalid request", e);
         }
         message.discard();
         return null;
@@ -174,7 +174,7 @@ public final class PoolWorker {
                             ? ForwardedArgv.reply(exited)
                             : LaunchJson.write(exited));
         } catch (IOException e) {
-            DebugLog.ended(PoolWorker.class, "the connection to the client", e);
+            Log.debug(PoolWorker.class, "the connection to the client", e);
         }
         return status;
     }

@@ -1,7 +1,7 @@
 package io.queztl.runner.relay;
 
 import io.queztl.api.control.ControlException;
-import io.queztl.base.DebugLog;
+import io.queztl.linux.Log;
 import io.queztl.runner.agent.AgentSession;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.runner.agent.GuestProgram;
@@ -72,7 +72,7 @@ final class GuestRelay implements AutoCloseable {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (RejectedExecutionException | ExecutionException | CancellationException e) {
-            DebugLog.ended(GuestRelay.class, "a frame for a relay that has ended", e);
+            Log.debug(GuestRelay.class, "a frame for a relay that has ended", e);
         }
     }
 

@@ -1,6 +1,6 @@
 package io.queztl.runner.relay;
 
-import io.queztl.base.DebugLog;
+import io.queztl.linux.Log;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -136,7 +136,7 @@ final class HostPorts implements HostRelay.Targets, Closeable {
                             port);
                 } catch (IOException e) {
                     // The port is closed, or the process has no descriptor for the client.
-                    DebugLog.ended(HostPorts.class, "a client of a shared port", e);
+                    Log.debug(HostPorts.class, "a client of a shared port", e);
                     Thread.sleep(Duration.ofMillis(100));
                 }
             }
@@ -151,7 +151,7 @@ final class HostPorts implements HostRelay.Targets, Closeable {
                 server.close();
             }
         } catch (IOException e) {
-            DebugLog.ended(HostPorts.class, "a shared port", e);
+            Log.debug(HostPorts.class, "a shared port", e);
         }
     }
 

@@ -1,6 +1,6 @@
 package io.queztl.runner.relay;
 
-import io.queztl.base.DebugLog;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
@@ -115,7 +115,7 @@ final class HostRelay extends OutputStream {
         try (SocketChannel socket = opener.open()) {
             connection.carry(socket);
         } catch (IOException | InterruptedException e) {
-            DebugLog.ended(HostRelay.class, "a relayed connection", e);
+            Log.debug(HostRelay.class, "a relayed connection", e);
         }
         guest.accept(RelayFrame.of(id, RelayFrame.CLOSE));
         connections.remove(id);

@@ -1,6 +1,6 @@
 package io.queztl.runner.relay;
 
-import io.queztl.base.DebugLog;
+import io.queztl.linux.Log;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -62,7 +62,7 @@ final class RelayConnection {
                 write(socket);
             } catch (IOException e) {
                 // What the other end has sent before it closed is still read.
-                DebugLog.ended(RelayConnection.class, "a write to a relayed socket", e);
+                Log.debug(RelayConnection.class, "a write to a relayed socket", e);
             }
             synchronized (this) {
                 while (!readAll && !guestClosed) {
@@ -111,7 +111,7 @@ final class RelayConnection {
                 guest.accept(new RelayFrame(id, RelayFrame.DATA, bytes.flip()));
             }
         } catch (IOException e) {
-            DebugLog.ended(RelayConnection.class, "a read of a relayed socket", e);
+            Log.debug(RelayConnection.class, "a read of a relayed socket", e);
         } catch (InterruptedException e) {
             return; // the connection is over
         }

@@ -7,9 +7,9 @@ import io.queztl.api.control.Operation;
 import io.queztl.api.control.Operations;
 import io.queztl.api.spec.RelaySettings;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
+import io.queztl.linux.Log;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
@@ -183,7 +183,7 @@ public final class Relays implements AutoCloseable {
                 }
             }
         } catch (IOException e) {
-            DebugLog.ended(Relays.class, "the relay in another VM", e);
+            Log.debug(Relays.class, "the relay in another VM", e);
         }
     }
 

@@ -1,9 +1,9 @@
 package io.queztl.runner.screen;
 
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.devices.screen.rfb.RfbSession;
+import io.queztl.linux.Log;
 import io.queztl.linux.PrivateFolder;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -189,7 +189,7 @@ final class VncListener implements AutoCloseable {
             }
             handler.serve(session);
         } catch (IOException e) {
-            DebugLog.ended(VncListener.class, "a VNC viewer", e);
+            Log.debug(VncListener.class, "a VNC viewer", e);
         } finally {
             drop(viewer);
         }
@@ -201,7 +201,7 @@ final class VncListener implements AutoCloseable {
         try {
             viewer.close();
         } catch (IOException e) {
-            DebugLog.ended(VncListener.class, "closing a VNC viewer", e);
+            Log.debug(VncListener.class, "closing a VNC viewer", e);
         }
     }
 
@@ -216,7 +216,7 @@ final class VncListener implements AutoCloseable {
                                 StandardCopyOption.ATOMIC_MOVE);
             }
         } catch (IOException e) {
-            DebugLog.ended(VncListener.class, "renaming the VNC socket", e);
+            Log.debug(VncListener.class, "renaming the VNC socket", e);
         }
     }
 
@@ -229,7 +229,7 @@ final class VncListener implements AutoCloseable {
                 Files.delete(socket);
             }
         } catch (IOException e) {
-            DebugLog.ended(VncListener.class, "removing the VNC socket", e);
+            Log.debug(VncListener.class, "removing the VNC socket", e);
         }
         file = null;
     }

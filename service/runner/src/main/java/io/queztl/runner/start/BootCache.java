@@ -4,7 +4,6 @@ import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.ProcessSettings;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.FileIdentity;
 import io.queztl.base.files.Home;
@@ -13,6 +12,7 @@ import io.queztl.guests.debian.DebianImage;
 import io.queztl.guests.kernel.KernelCommandLine;
 import io.queztl.linux.BootClock;
 import io.queztl.linux.LinuxException;
+import io.queztl.linux.Log;
 import io.queztl.runner.boot.DistroGuest;
 import io.queztl.runner.boot.GuestDevices;
 import io.queztl.runner.boot.GuestKernel;
@@ -103,7 +103,7 @@ public final class BootCache {
         try {
             fixedKey = key();
         } catch (IOException | CommandException e) {
-            DebugLog.ended(BootCache.class, "the caching of a booted guest", e);
+            Log.debug(BootCache.class, "the caching of a booted guest", e);
         }
         return fixedKey;
     }
@@ -286,7 +286,7 @@ public final class BootCache {
                         });
             }
         } catch (IOException | CommandException | VmException | LinuxException e) {
-            DebugLog.ended(BootCache.class, "the caching of a booted guest", e);
+            Log.debug(BootCache.class, "the caching of a booted guest", e);
         } finally {
             renounce();
             once.run();

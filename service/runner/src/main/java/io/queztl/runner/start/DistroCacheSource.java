@@ -2,8 +2,8 @@ package io.queztl.runner.start;
 
 import io.queztl.api.spec.Guest;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.guests.oci.RootDisk;
+import io.queztl.linux.Log;
 import io.queztl.runner.boot.BootFiles;
 import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.snapshot.SavedMachine;
@@ -37,7 +37,7 @@ public final class DistroCacheSource implements VmSource {
                 return built.awaiting(config, new GuestHandoff(files.settings(), null, null));
             }
         } catch (IOException | CommandException e) {
-            DebugLog.ended(DistroCacheSource.class, "the restore of a cached distribution", e);
+            Log.debug(DistroCacheSource.class, "the restore of a cached distribution", e);
             cache.discard();
         }
         // The boot that follows needs a new root disk.

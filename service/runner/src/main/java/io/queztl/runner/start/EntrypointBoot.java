@@ -3,12 +3,12 @@ package io.queztl.runner.start;
 import io.queztl.api.control.ControlException;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.Privileges;
 import io.queztl.guests.oci.RootDisk;
+import io.queztl.linux.Log;
 import io.queztl.runner.agent.AgentSession;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.runner.agent.GuestProgram;
@@ -171,7 +171,7 @@ public final class EntrypointBoot {
             }
         } catch (IOException | CommandException e) {
             // Another process may have deleted the entry.
-            DebugLog.ended(EntrypointBoot.class, "the restore of a cached entrypoint", e);
+            Log.debug(EntrypointBoot.class, "the restore of a cached entrypoint", e);
         }
         if (vmFolder != null) {
             RootDisk.leaveUnnamed(vmFolder);

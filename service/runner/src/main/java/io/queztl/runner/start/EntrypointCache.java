@@ -6,7 +6,6 @@ import io.queztl.api.spec.ImageReference;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecBuilder;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.ByteText;
@@ -14,6 +13,7 @@ import io.queztl.base.process.HostIo;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.oci.RootDisk;
 import io.queztl.guests.stock.ShareScript;
+import io.queztl.linux.Log;
 import io.queztl.runner.boot.DeferredEntrypoint;
 import io.queztl.runner.boot.ImageGuest;
 import io.queztl.runner.console.StdioMode;
@@ -171,7 +171,7 @@ public final class EntrypointCache implements VmSource {
         try {
             store.keep(hasRun, Files::createDirectory);
         } catch (IOException e) {
-            DebugLog.ended(EntrypointCache.class, "the note of an image's first run", e);
+            Log.debug(EntrypointCache.class, "the note of an image's first run", e);
         }
         return true;
     }

@@ -3,11 +3,11 @@ package io.queztl.runner.start;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.SharedRoot;
 import io.queztl.api.spec.VmSpec;
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.devices.virtio.console.ConsolePort;
 import io.queztl.guests.oci.RootDisk;
+import io.queztl.linux.Log;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.runner.boot.BootFiles;
 import io.queztl.runner.console.StatusPort;
@@ -185,7 +185,7 @@ public final class VmFactory implements AutoCloseable {
                 return built;
             }
         } catch (VmException e) {
-            DebugLog.ended(VmFactory.class, "the restore of a cached guest", e);
+            Log.debug(VmFactory.class, "the restore of a cached guest", e);
         }
         if (built != null) {
             built.vm().close();

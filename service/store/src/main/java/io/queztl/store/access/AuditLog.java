@@ -2,11 +2,11 @@ package io.queztl.store.access;
 
 import io.queztl.api.access.AuditEntry;
 import io.queztl.api.rpc.RpcJson;
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.RecordJson;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Log;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
@@ -78,7 +78,7 @@ public final class AuditLog {
                                         AuditEntry.class,
                                         line.getBytes(StandardCharsets.US_ASCII)));
                     } catch (IOException e) {
-                        DebugLog.ended(AuditLog.class, "a line of the audit log", e);
+                        Log.debug(AuditLog.class, "a line of the audit log", e);
                     }
                 }
             }

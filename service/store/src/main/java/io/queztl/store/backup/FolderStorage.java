@@ -1,10 +1,10 @@
 package io.queztl.store.backup;
 
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.FileSystemException;
@@ -69,7 +69,7 @@ final class FolderStorage implements Storage {
         try {
             Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"));
         } catch (FileSystemException e) {
-            DebugLog.ended(
+            Log.debug(
                     FolderStorage.class, "setting permissions, which FAT and SMB may lack", e);
         }
         DurableFiles.publish(file, folder.resolve(name));

@@ -1,6 +1,6 @@
 package io.queztl.store.backup;
 
-import io.queztl.base.DebugLog;
+import io.queztl.linux.Log;
 import io.queztl.store.transfer.Content;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -41,7 +41,7 @@ final class Precedents {
             try {
                 add(repository, name, each.equals(subject));
             } catch (IOException e) {
-                DebugLog.ended(Precedents.class, "reading an earlier backup", e);
+                Log.debug(Precedents.class, "reading an earlier backup", e);
             }
         });
     }

@@ -3,8 +3,8 @@ package io.queztl.store.backup;
 import io.queztl.api.backup.BackupInfo;
 import io.queztl.api.backup.Retention;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
+import io.queztl.linux.Log;
 import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.time.Duration;
@@ -91,7 +91,7 @@ public final class Pruner {
             try {
                 unused.addAll(packs(name));
             } catch (IOException e) {
-                DebugLog.ended(Pruner.class, "reading a backup before its deletion", e);
+                Log.debug(Pruner.class, "reading a backup before its deletion", e);
             }
         }
         repository.storage.delete(names.stream().map(name -> name + Repository.MANIFEST).toList());

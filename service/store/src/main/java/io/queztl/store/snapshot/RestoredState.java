@@ -4,7 +4,6 @@ import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.PublishedPorts;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
@@ -14,6 +13,7 @@ import io.queztl.images.disk.Images;
 import io.queztl.linux.DataMap;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.LinuxException;
+import io.queztl.linux.Log;
 import io.queztl.linux.Names;
 import io.queztl.linux.Reasons;
 import io.queztl.linux.SparseCopy;
@@ -376,7 +376,7 @@ public final class RestoredState {
             }
             WorkFolder.clean(vmFolder, WORK);
         } catch (IOException e) {
-            DebugLog.ended(RestoredState.class, "deleting the saved memory of a VM", e);
+            Log.debug(RestoredState.class, "deleting the saved memory of a VM", e);
         }
     }
 

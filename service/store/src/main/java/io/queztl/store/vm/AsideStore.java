@@ -5,13 +5,13 @@ import io.queztl.api.spec.DiskVolumes;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Log;
 import io.queztl.store.volume.VolumeStore;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -173,7 +173,7 @@ public final class AsideStore {
         try {
             names.addAll(DiskVolumes.localNames(VmSpecJson.read(vm.description(), home), home));
         } catch (CommandException e) {
-            DebugLog.ended(AsideStore.class, "reading a damaged VM, whose volumes stay", e);
+            Log.debug(AsideStore.class, "reading a damaged VM, whose volumes stay", e);
         }
         VolumeStore store = VolumeStore.of(home);
         for (String name : names) {

@@ -1,6 +1,6 @@
 package io.queztl.store.vm;
 
-import io.queztl.base.DebugLog;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -74,7 +74,7 @@ public final class IncomingLock implements AutoCloseable {
         try {
             channel.close();
         } catch (IOException e) {
-            DebugLog.ended(IncomingLock.class, "the lock of an incoming VM", e);
+            Log.debug(IncomingLock.class, "the lock of an incoming VM", e);
         }
     }
 }

@@ -1,7 +1,7 @@
 package io.queztl.store.vm;
 
 import io.queztl.api.LogMark;
-import io.queztl.base.DebugLog;
+import io.queztl.linux.Log;
 import java.io.Closeable;
 import java.io.FileNotFoundException;
 import java.io.IOException;
@@ -81,7 +81,7 @@ public final class LogMarks implements Closeable {
                 append(log, new LogMark(length, LogMark.Source.ERRORS, Instant.now(), false));
             }
         } catch (IOException e) {
-            DebugLog.ended(LogMarks.class, "marking the end of a run", e);
+            Log.debug(LogMarks.class, "marking the end of a run", e);
         }
     }
 

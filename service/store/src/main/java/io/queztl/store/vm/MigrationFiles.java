@@ -2,8 +2,8 @@ package io.queztl.store.vm;
 
 import io.queztl.api.migration.MigrationIds;
 import io.queztl.api.migration.MigrationStatus;
-import io.queztl.base.DebugLog;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Log;
 import io.queztl.linux.Sha256;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -84,7 +84,7 @@ public final class MigrationFiles {
         try {
             VmFile.writeUnsynced(vm.folder().resolve(STATUS), status);
         } catch (IOException e) {
-            DebugLog.ended(MigrationFiles.class, "the record of a migration", e);
+            Log.debug(MigrationFiles.class, "the record of a migration", e);
         }
     }
 

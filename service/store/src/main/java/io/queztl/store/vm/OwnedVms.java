@@ -3,10 +3,10 @@ package io.queztl.store.vm;
 import io.queztl.api.Node;
 import io.queztl.api.VmInfo;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
+import io.queztl.linux.Log;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -118,7 +118,7 @@ public final class OwnedVms {
             try {
                 remove(id);
             } catch (CommandException | IOException | InterruptedException e) {
-                DebugLog.ended(OwnedVms.class, "the removal of a VM at exit", e);
+                Log.debug(OwnedVms.class, "the removal of a VM at exit", e);
             }
         }
     }
@@ -130,7 +130,7 @@ public final class OwnedVms {
             try {
                 removeIfAbandoned(owner.toPath());
             } catch (CommandException | IOException e) {
-                DebugLog.ended(OwnedVms.class, "the removal of abandoned VMs", e);
+                Log.debug(OwnedVms.class, "the removal of abandoned VMs", e);
             }
         }
     }

@@ -1,6 +1,6 @@
 package io.queztl.store.vm;
 
-import io.queztl.base.DebugLog;
+import io.queztl.linux.Log;
 import java.io.IOException;
 
 /**
@@ -17,7 +17,7 @@ public record ReadyNote(String snapshot, String reason) {
         try {
             VmFile.writeUnsynced(vm.folder().resolve(FILE), this);
         } catch (IOException e) {
-            DebugLog.ended(ReadyNote.class, "the record of a container's start", e);
+            Log.debug(ReadyNote.class, "the record of a container's start", e);
         }
     }
 

@@ -2,7 +2,7 @@ package io.queztl.store.vm;
 
 import io.queztl.api.spec.Restart;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
+import io.queztl.linux.Log;
 import java.io.IOException;
 
 /**
@@ -68,7 +68,7 @@ public record Restarts(long run, int count) {
             VmFile.writeUnsynced(
                     vm.folder().resolve(FILE), new Restarts(last.number() + 1, count(vm) + 1));
         } catch (IOException e) {
-            DebugLog.ended(Restarts.class, "the count of a VM's restarts", e);
+            Log.debug(Restarts.class, "the count of a VM's restarts", e);
         }
     }
 }

@@ -2,10 +2,10 @@ package io.queztl.store.vm;
 
 import io.queztl.api.spec.HealthCheck;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.FileTrees;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Log;
 import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -309,7 +309,7 @@ public final class VmLock implements AutoCloseable {
         try {
             vm.run(begun);
         } catch (IOException e) {
-            DebugLog.ended(VmLock.class, "the record of a VM's migration", e);
+            Log.debug(VmLock.class, "the record of a VM's migration", e);
         }
         VmStore.of(vm).journal().note("migrate", vm, null);
         if (!exchange()) {
@@ -338,7 +338,7 @@ public final class VmLock implements AutoCloseable {
                 running = lock(vm.folder());
             } catch (IOException e) {
                 // The incoming lock excludes other processes as well.
-                DebugLog.ended(VmLock.class, "locking a migrated VM", e);
+                Log.debug(VmLock.class, "locking a migrated VM", e);
                 return true;
             }
             if (running == null) {
@@ -373,7 +373,7 @@ public final class VmLock implements AutoCloseable {
         try {
             DurableFiles.write(vm.description(), description + "\n");
         } catch (IOException e) {
-            DebugLog.ended(VmLock.class, "the record of a VM's change", e);
+            Log.debug(VmLock.class, "the record of a VM's change", e);
         }
     }
 
@@ -392,7 +392,7 @@ public final class VmLock implements AutoCloseable {
         try {
             vm.metadata(vm.metadata().wanted(false));
         } catch (IOException e) {
-            DebugLog.ended(VmLock.class, "the record of a VM's stop", e);
+            Log.debug(VmLock.class, "the record of a VM's stop", e);
         }
     }
 
@@ -403,7 +403,7 @@ public final class VmLock implements AutoCloseable {
                 vm.metadata(vm.metadata().with(check));
             }
         } catch (IOException e) {
-            DebugLog.ended(VmLock.class, "the record of a VM's health check", e);
+            Log.debug(VmLock.class, "the record of a VM's health check", e);
         }
     }
 
@@ -413,7 +413,7 @@ public final class VmLock implements AutoCloseable {
         try {
             vm.health(now);
         } catch (IOException e) {
-            DebugLog.ended(VmLock.class, "the record of a VM's health", e);
+            Log.debug(VmLock.class, "the record of a VM's health", e);
         }
         if (before == null || before.status() != now.status()) {
             VmStore.of(vm).journal().note(now.status().text(), vm, null);
@@ -431,7 +431,7 @@ public final class VmLock implements AutoCloseable {
             try {
                 vm.run(begun);
             } catch (IOException e) {
-                DebugLog.ended(VmLock.class, "the record of an OOM kill", e);
+                Log.debug(VmLock.class, "the record of an OOM kill", e);
             }
         }
         VmStore.of(vm).journal().note("oom", vm, null);
@@ -451,7 +451,7 @@ public final class VmLock implements AutoCloseable {
         } catch (IOException e) {
             // Readers will report the process as killed; the runner still returns the real
             // status.
-            DebugLog.ended(VmLock.class, "the record of a VM's end", e);
+            Log.debug(VmLock.class, "the record of a VM's end", e);
         }
     }
 

@@ -1,0 +1,63 @@
+package io.queztl.linux;
+
+import java.io.IOException;
+import java.util.Locale;
+
+/**
+ * The only code that recognizes an exception by its text ({@code WallsTest}), for those that have
+ * nothing else: the JDK reduces an errno to the C library's words, and other programs and earlier
+ * versions of Queztl send no code. If a text changes, or is translated, the answer is false, and
+ * the caller treats the failure as any other.
+ */
+public final class ForeignErrors {
+    private ForeignErrors() {}
+
+    /** ENOSPC or EDQUOT. */
+    public static boolean isFull(Throwable e) {
+        return says(e, "no space left") || says(e, "quota exceeded");
+    }
+
+    /** EROFS or EIO. */
+    public static boolean isDiskFault(IOException e) {
+        return says(e, "read-only") || says(e, "input/output");
+    }
+
+    /** EADDRINUSE. The JDK has one exception for this and the next two. */
+    public static boolean isAddressInUse(IOException e) {
+        return says(e, "already in use");
+    }
+
+    /** EADDRNOTAVAIL. */
+    public static boolean isForeignAddress(IOException e) {
+        return says(e, "assign requested address");
+    }
+
+    /** EACCES of a socket. */
+    public static boolean isPrivilegedPort(IOException e) {
+        return says(e, "permission denied");
+    }
+
+    /** The JDK's class file library has refused a method of more than 64 KiB. */
+    public static boolean isMethodTooLong(IllegalArgumentException e) {
+        return says(e, "code length");
+    }
+
+    /** Before version 0.17, restic has no exit status for this. */
+    public static boolean isMissingResticRepository(IOException e) {
+        return says(e, "is there a repository");
+    }
+
+    /** A runner of an earlier version lacks a command. All versions quote it. */
+    public static boolean isUnknownControlCommand(RuntimeException e, String command) {
+        return says(e, "command '" + command + "'");
+    }
+
+    /** A node before version 0.5.0 reports that a migration was cancelled. */
+    public static boolean isEarlierCancellation(RuntimeException e, String vm) {
+        return ("the migration of VM '" + vm + "' was cancelled.").equals(e.getMessage());
+    }
+
+    private static boolean says(Throwable e, String words) {
+        return Reasons.of(e).toLowerCase(Locale.ROOT).contains(words.toLowerCase(Locale.ROOT));
+    }
+}
