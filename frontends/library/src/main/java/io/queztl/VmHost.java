@@ -231,12 +231,8 @@ public final class VmHost {
     /** A program has no daemon, so one of its threads applies the restart policies of its VMs. */
     private synchronized void supervise() {
         if (supervisor == null) {
-            System.Logger log = System.getLogger(VmHost.class.getName());
-            Supervisor restarts =
-                    new Supervisor(
-                            node,
-                            (vm, message) -> log.log(System.Logger.Level.WARNING, message),
-                            owned::contains);
+
+            Supervisor restarts = new Supervisor(node, Supervisor::warn, owned::contains);
             supervisor =
                     Thread.ofPlatform()
                             .daemon()

@@ -88,7 +88,8 @@ public final class Cli extends CommandGroup {
         return run(home, new HostIo(in, out, lines, null), arguments);
     }
 
-    private static int run(Home home, HostIo io, String... arguments) {
+    private static int run(Home home, HostIo io, String... typed) {
+        String[] arguments = DebugOption.applyLeading(typed);
         if (!RemoteChoice.isPossible(home, arguments)) {
             return dispatch(home, io, arguments);
         }
@@ -99,7 +100,8 @@ public final class Cli extends CommandGroup {
                         dispatch(
                                 choice.applyTo(home),
                                 io,
-                                choice.arguments().toArray(String[]::new)));
+                                DebugOption.applyLeading(
+                                        choice.arguments().toArray(String[]::new))));
     }
 
     private static int dispatch(Home home, HostIo io, String... arguments) {
@@ -208,9 +210,13 @@ public final class Cli extends CommandGroup {
         line.setOut(new PrintWriter(io.out(), true, StandardCharsets.UTF_8));
         line.setErr(new PrintWriter(io.err(), true));
         line.setCaseInsensitiveEnumValuesAllowed(true);
-        if (home.remote() != null) {
-            line.setExecutionStrategy(RemoteChoice::execute);
-        }
+        DebugOption.addTo(line);
+        line.setExecutionStrategy(parsed -> {
+            DebugOption.apply(parsed);
+            return home.remote() == null
+                    ? new CommandLine.RunLast().execute(parsed)
+                    : RemoteChoice.execute(parsed);
+        });
         line.setParameterExceptionHandler((e, args) -> {
             if (e instanceof DockerAliases.Answer) {
                 return io.fail(ErrorCode.INVALID_ARGUMENT, e.getMessage());

@@ -3,6 +3,7 @@ package io.queztl.cli;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostSupport;
 import io.queztl.base.process.Privileges;
+import io.queztl.base.process.ProcessLog;
 import io.queztl.base.process.ProcessText;
 import io.queztl.cli.access.RemoteChoice;
 import io.queztl.images.disk.Images;
@@ -24,6 +25,8 @@ public final class Main {
     public static void main(String[] arguments) {
         CrashHandler.install();
         Home home = new Home(System.getenv());
+        ProcessLog.readLevel(home);
+        ProcessLog.ofCommand();
         String problem = HostSupport.problem();
         boolean here =
                 !RemoteChoice.isPossible(home, arguments)

@@ -9,6 +9,7 @@ import io.queztl.api.cluster.NodeName;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
+import io.queztl.base.process.NodeLog;
 import io.queztl.base.process.ServiceLoop;
 import io.queztl.linux.DurableFiles;
 import io.queztl.node.appliance.Seed;
@@ -27,7 +28,6 @@ import java.time.temporal.ChronoUnit;
 import java.util.Comparator;
 import java.util.List;
 import java.util.function.BiConsumer;
-import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -41,12 +41,12 @@ final class Appliance {
     private final Path root;
     private final Home home;
     private final Access access;
-    private final Consumer<String> log;
+    private final NodeLog log;
     private volatile String state = "starting";
     private volatile Seed seed = Seed.EMPTY;
     private String written = "";
 
-    private Appliance(Path root, Home home, Access access, Consumer<String> log) {
+    private Appliance(Path root, Home home, Access access, NodeLog log) {
         this.root = root;
         this.home = home;
         this.access = access;
@@ -54,7 +54,7 @@ final class Appliance {
     }
 
     /** Returns null unless {@code QUEZTL_APPLIANCE} names the root of an appliance's files. */
-    static @Nullable Appliance of(Home home, Access access, Consumer<String> log) {
+    static @Nullable Appliance of(Home home, Access access, NodeLog log) {
         String root = home.environment().getOrDefault("QUEZTL_APPLIANCE", "");
         return root.isEmpty() ? null : new Appliance(Path.of(root), home, access, log);
     }
@@ -83,7 +83,7 @@ final class Appliance {
             seed = Files.exists(file) ? Seed.read(file) : Seed.EMPTY;
             adoptToken(DataFolder.createPrivate(marks));
         } catch (IOException | CommandException e) {
-            log.accept("cannot apply the seed: " + e.getMessage());
+            log.warn("cannot apply the seed: " + e.getMessage());
         }
         SeededCluster seeded = new SeededCluster(home, seed, marks, log);
         Thread.ofPlatform()

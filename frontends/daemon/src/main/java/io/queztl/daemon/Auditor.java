@@ -2,6 +2,7 @@ package io.queztl.daemon;
 
 import io.queztl.api.access.AuditEntry;
 import io.queztl.api.access.AuditEntry.Result;
+import io.queztl.linux.Log;
 import io.queztl.store.access.AuditLog;
 import java.io.IOException;
 import java.time.Instant;
@@ -17,7 +18,6 @@ final class Auditor {
     /** How many refusals of one token are recorded in an hour. Unknown clients count as one. */
     static final int MAX_REFUSALS = 500;
 
-    private static final System.Logger LOG = System.getLogger(Auditor.class.getName());
     private static final int MAX_CHARACTERS = 500;
     private static final Pattern CONTROL = Pattern.compile("[\\p{Cc}\\p{Cf}\\p{Cs}\\p{Zl}\\p{Zp}]");
 
@@ -86,9 +86,10 @@ final class Auditor {
             log.append(entry);
         } catch (IOException e) {
             // On a full disk, an admin must still be able to delete things.
-            LOG.log(
-                    System.Logger.Level.ERROR,
-                    "cannot write the audit log (%s): %s".formatted(e.getMessage(), entry));
+            Log.error(
+                    Auditor.class,
+                    "cannot write the audit log (%s): %s".formatted(e.getMessage(), entry),
+                    null);
         }
     }
 

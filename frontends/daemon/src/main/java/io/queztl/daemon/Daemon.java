@@ -12,17 +12,20 @@ import io.queztl.base.QueztlVersion;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.AotCache;
+import io.queztl.base.process.NodeLog;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.base.process.ShutdownHook;
 import io.queztl.base.tls.PemKeys;
 import io.queztl.base.tls.ServerCertificate;
 import io.queztl.cluster.ClusterHost;
 import io.queztl.docker.DockerService;
+import io.queztl.linux.Log;
 import io.queztl.node.Launcher;
 import io.queztl.node.LocalNode;
 import io.queztl.node.StartQueue;
 import io.queztl.node.Supervision;
 import io.queztl.node.Supervisor;
+import io.queztl.store.vm.VmStore;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -57,6 +60,7 @@ public final class Daemon implements DaemonService {
     private static final long IDLE_NANOS = TimeUnit.MINUTES.toNanos(5);
     private static final int CHECK_SECONDS = 10;
     private static final int CLOSE_SECONDS = 20;
+    private static final NodeLog LOG = NodeLog.of(Daemon.class);
 
     /** For the service loader. */
     public Daemon() {}
@@ -93,7 +97,12 @@ public final class Daemon implements DaemonService {
                         ErrorCode.CONFLICT, "this user's daemon is running already.");
             }
             ServiceLog log = new ServiceLog(err, options.jsonLog());
-            log.captureLoggers();
+            log.install(VmStore.of(home));
+            Log.debugf(
+                    Daemon.class,
+                    "process %d of Queztl %s",
+                    ProcessHandle.current().pid(),
+                    QueztlVersion.TEXT);
             serve(home, options, folder.resolve(SOCKET), address, log, training);
         } catch (IOException e) {
             throw new CommandException(
@@ -145,7 +154,7 @@ public final class Daemon implements DaemonService {
         LocalNode node =
                 new LocalNode(home, new Launcher(home).withStandby(), starts, Supervision.NONE);
         DaemonPart part = new DaemonPart();
-        Appliance appliance = Appliance.of(home, access, log::write);
+        Appliance appliance = Appliance.of(home, access, LOG);
         ApplianceService systems = new ApplianceCalls(appliance, part);
         ClusterHost cluster =
                 new ClusterHost(
@@ -155,7 +164,7 @@ public final class Daemon implements DaemonService {
                             joined.peerServer().add(ApplianceService.class, systems);
                             return List.of(part.join(joined), access.store().join(joined));
                         },
-                        log::write);
+                        LOG);
         Router router = router(access, cluster.node(), node, part, tasks, server);
         RpcSocket.addTo(router, server, home, access.store(), cluster.failovers(), systems);
         router.add(
@@ -179,7 +188,7 @@ public final class Daemon implements DaemonService {
         server.setErrorHandler(Router::refuse);
         CountDownLatch end = new CountDownLatch(1);
         Object own = null;
-        Supervisor supervisor = new Supervisor(node, log::write);
+        Supervisor supervisor = new Supervisor(node, Supervisor::warn);
         Thread restarts =
                 Thread.ofPlatform()
                         .daemon()
@@ -199,10 +208,10 @@ public final class Daemon implements DaemonService {
             own = fileKey(socket);
             restarts.start();
             events.start();
-            log.write("listening on the socket %s.".formatted(socket));
+            LOG.accept("listening on the socket %s.".formatted(socket));
             if (address != null) {
                 listeners.listen(address);
-                log.write(
+                LOG.accept(
                         "listening on %s for clients with the token; 'queztl web' prints the URL and the token."
                                 .formatted(listeners.url()));
                 if (appliance != null && options.certificate() instanceof Path certificate) {
@@ -227,7 +236,7 @@ public final class Daemon implements DaemonService {
                 }
                 if (address == null && !Objects.equals(own, fileKey(socket))) {
                     // This happens at logout. The next command that needs a daemon starts one.
-                    log.write("the socket %s was deleted; exiting.".formatted(socket));
+                    LOG.accept("the socket %s was deleted; exiting.".formatted(socket));
                     break;
                 }
             }

@@ -1,17 +1,19 @@
 package io.queztl.daemon;
 
 import io.queztl.api.Node;
-import io.queztl.api.request.Failures;
+import io.queztl.api.VmEvent;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.RecordJson;
+import io.queztl.base.process.ProcessLog;
 import io.queztl.base.process.ServiceLoop;
-import io.queztl.store.vm.StoredVm;
+import io.queztl.linux.Log;
+import io.queztl.linux.LogEntry;
+import io.queztl.node.DaemonClient;
+import io.queztl.store.vm.VmStore;
 import java.io.PrintStream;
+import java.nio.file.Path;
 import java.time.Instant;
-import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.logging.ConsoleHandler;
 import java.util.logging.Handler;
@@ -21,30 +23,40 @@ import java.util.logging.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The daemon's log: plain messages, or one JSON object per line for log collectors. The JSON form
- * also has the events of VMs.
+ * The daemon's log: lines with time and level, or one JSON object per line for log collectors. The
+ * JSON form also has the events of VMs.
  */
 final class ServiceLog {
-
-    private static final int FRAMES = 20;
-
-    /** Held here, since an unreferenced logger loses its level. */
+    // Held here, since an unreferenced logger loses its level.
     private static final Logger JETTY = Logger.getLogger("org.eclipse.jetty");
+    private static final Logger RATIS = Logger.getLogger("org.apache.ratis");
 
     private final PrintStream out;
     private final boolean json;
 
     /**
-     * @param json write JSON instead of plain messages
+     * @param json write JSON instead of plain lines
      */
     ServiceLog(PrintStream out, boolean json) {
         this.out = out;
         this.json = json;
     }
 
-    /** Redirects {@code java.util.logging} and uncaught exceptions to this log. */
-    void captureLoggers() {
-        JETTY.setLevel(Level.WARNING);
+    /** Makes this the log of the process, its libraries and its uncaught exceptions. */
+    void install(VmStore store) {
+        Path file = store.logFile(DaemonClient.LOG);
+        Log.writeTo(entry -> {
+            ProcessLog.rotate(file);
+            write(entry);
+        });
+        Log.recordIn(store.journal()::noteWarning);
+        // Not more with --debug: Jetty's debug lines have the headers of requests, with tokens.
+        if (JETTY.getLevel() == null) {
+            JETTY.setLevel(Level.WARNING);
+        }
+        if (RATIS.getLevel() == null && Log.isDebug()) {
+            RATIS.setLevel(Level.WARNING);
+        }
         Logger root = Logger.getLogger("");
         for (Handler each : root.getHandlers()) {
             if (each instanceof ConsoleHandler) {
@@ -55,45 +67,56 @@ final class ServiceLog {
                 new ConsoleHandler() {
                     @Override
                     public void publish(LogRecord entry) {
-                        report(getFormatter().formatMessage(entry), entry.getThrown());
+                        relay(entry, getFormatter().formatMessage(entry));
                     }
                 });
         Thread.setDefaultUncaughtExceptionHandler((thread, e) ->
-                report("uncaught exception in thread '%s'.".formatted(thread.getName()), e));
+                Log.error(
+                        ServiceLog.class,
+                        "uncaught exception in thread '%s'.".formatted(thread.getName()),
+                        e));
     }
 
-    /** Logs a message, which may quote a client, and the top of a stack trace. */
-    void report(String message, @Nullable Throwable thrown) {
-        List<String> lines = new ArrayList<>(List.of(message));
-        if (thrown != null) {
-            lines.add("    " + Failures.shortened(thrown.toString()));
-            Arrays.stream(thrown.getStackTrace())
-                    .limit(FRAMES)
-                    .forEach(frame -> lines.add("    at " + frame));
+    static void relay(LogRecord entry, @Nullable String message) {
+        int value = entry.getLevel().intValue();
+        LogEntry.Level level = LogEntry.Level.DEBUG;
+        if (value >= Level.SEVERE.intValue()) {
+            level = LogEntry.Level.ERROR;
+        } else if (value >= Level.WARNING.intValue()) {
+            level = LogEntry.Level.WARNING;
+        } else if (value >= Level.INFO.intValue()) {
+            level = LogEntry.Level.INFO;
         }
-        lines.replaceAll(line -> line.replaceAll("\\p{Cc}", " "));
-        write(String.join("\n", lines));
+        Log.relay(
+                level,
+                String.valueOf(entry.getLoggerName()),
+                String.valueOf(message),
+                entry.getThrown());
     }
 
-    /** Logs a message about the daemon. */
-    void write(String message) {
-        write(null, message);
-    }
-
-    /** Logs a message about a VM, which the message itself must name. */
-    void write(@Nullable StoredVm vm, String message) {
+    void write(LogEntry entry) {
         if (!json) {
-            out.println("queztl: " + message);
+            out.println(entry.timed());
             return;
         }
         Map<String, Object> members = new LinkedHashMap<>();
-        members.put("time", Instant.now().toString());
+        members.put("time", entry.time().toString());
         members.put("event", "message");
-        if (vm != null) {
+        if (entry.vm() instanceof Log.Subject vm) {
             members.put("id", vm.id());
             members.put("name", vm.title());
         }
-        members.put("message", message);
+        members.put("message", String.join("\n", entry.text()));
+        members.put("level", entry.level().text());
+        members.put("source", entry.source());
+        out.println(Json.write(members));
+    }
+
+    private void write(VmEvent event) {
+        boolean warning =
+                event.event().equals(VmEvent.WARNING) || event.event().equals(VmEvent.NODE_WARNING);
+        Map<String, @Nullable Object> members = RecordJson.PLAIN.write(event);
+        members.put("level", (warning ? LogEntry.Level.WARNING : LogEntry.Level.INFO).text());
         out.println(Json.write(members));
     }
 
@@ -104,12 +127,8 @@ final class ServiceLog {
         }
         ServiceLoop.run(
                 "logging the events of VMs",
-                this::write,
                 () -> {
-                    node.watch(
-                            Instant.now(),
-                            event -> out.println(Json.write(RecordJson.PLAIN.write(event))),
-                            () -> true);
+                    node.watch(Instant.now(), this::write, () -> true);
                     return true;
                 });
     }

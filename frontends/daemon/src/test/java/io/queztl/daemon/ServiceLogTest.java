@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
+import io.queztl.linux.Log;
+import io.queztl.linux.LogEntry;
 import io.queztl.node.LocalNode;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
@@ -13,6 +15,8 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.logging.Level;
+import java.util.logging.LogRecord;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -34,9 +38,21 @@ class ServiceLogTest {
     }
 
     @Test
-    void textMode_writesPlainMessages() {
-        log(false).write("all is well.");
-        assertThat(lines()).containsExactly("queztl: all is well.");
+    void textMode_writesTimeAndLevel_alsoForLibraries() {
+        Log.writeTo(log(false)::write);
+        try {
+            Log.info(ServiceLog.class, "all is well.");
+            LogRecord jetty = new LogRecord(Level.WARNING, "");
+            jetty.setLoggerName("org.eclipse.jetty.Server");
+            ServiceLog.relay(jetty, "bad\nrequest");
+        } finally {
+            Log.writeTo(null);
+        }
+        assertThat(lines())
+                .map(line -> line.replaceFirst("^[-0-9]+T[:.0-9]+Z ", "TIME "))
+                .containsExactly(
+                        "TIME INFO queztl: all is well.",
+                        "TIME WARNING org.eclipse.jetty.Server: bad request");
     }
 
     @Test
@@ -45,14 +61,16 @@ class ServiceLogTest {
         String before = EVENT.formatted(Instant.now().minusSeconds(60));
         Files.writeString(journal, before + "\n");
         ServiceLog log = log(true);
-        log.write("a \"quoted\"\nsentence.");
+        log.write(
+                LogEntry.of(LogEntry.Level.WARNING, "here", null, "a \"quoted\"\nsentence.", null));
         assertThat(lines()).hasSize(1);
         assertThat(Json.parse(lines().getFirst()))
                 .isInstanceOfSatisfying(
                         Map.class,
                         said -> {
                             assertThat(said.get("event")).isEqualTo("message");
-                            assertThat(said.get("message")).isEqualTo("a \"quoted\"\nsentence.");
+                            assertThat(said.get("message")).isEqualTo("a \"quoted\" sentence.");
+                            assertThat(said.get("level")).isEqualTo("warning");
                             assertThat(said.get("time")).isNotNull();
                         });
 
@@ -65,6 +83,6 @@ class ServiceLogTest {
         }
         follower.interrupt();
         follower.join();
-        assertThat(lines()).hasSize(2).endsWith(event);
+        assertThat(lines()).hasSize(2).endsWith(event.replace("}", ",\"level\":\"info\"}"));
     }
 }

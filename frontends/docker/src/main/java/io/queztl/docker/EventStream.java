@@ -115,6 +115,14 @@ final class EventStream {
     }
 
     private EngineEvent convert(VmEvent event) {
+        if (event.event().equals(VmEvent.NODE_WARNING)) {
+            return new EngineEvent(
+                    Instant.parse(event.time()),
+                    "daemon",
+                    VmEvent.WARNING,
+                    "",
+                    Map.of("message", String.valueOf(event.message())));
+        }
         String action =
                 switch (event.event()) {
                     case "end" -> "die";
@@ -133,6 +141,9 @@ final class EventStream {
         Map<String, String> attributes = new LinkedHashMap<>(labels);
         attributes.put("image", image);
         attributes.put("name", event.name());
+        if (event.message() != null) {
+            attributes.put("message", event.message());
+        }
         if (event.status() != null) {
             attributes.put("exitCode", String.valueOf(event.status()));
         }

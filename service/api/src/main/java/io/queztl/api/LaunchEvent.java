@@ -1,6 +1,9 @@
 package io.queztl.api;
 
+import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.ErrorDetail;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What a runner replies to a {@link LaunchRequest}. Names of variants and components are JSON keys
@@ -28,8 +31,30 @@ public sealed interface LaunchEvent {
     /** The target of a migration waits for its source at this port. No event follows. */
     record Listening(int port) implements LaunchEvent {}
 
-    /** The VM or its command could not start. The runner has released the VM and its name. */
-    record Failed(ErrorCode code, String message) implements LaunchEvent {}
+    /**
+     * The VM or its command could not start. The runner has released the VM and its name.
+     *
+     * @param detail the name of an {@link ErrorDetail}
+     */
+    record Failed(ErrorCode code, String message, @Nullable String detail) implements LaunchEvent {
+        /** Creates one without a detail. */
+        public Failed(ErrorCode code, String message) {
+            this(code, message, null);
+        }
+
+        /** Returns the event for an error. */
+        public static Failed of(CommandException e) {
+            return new Failed(
+                    e.code(),
+                    String.valueOf(e.getMessage()),
+                    e.detail() instanceof ErrorDetail which ? which.name() : null);
+        }
+
+        /** Returns the error that the runner had. */
+        public CommandException exception() {
+            return new CommandException(code, message).with(ErrorDetail.named(detail));
+        }
+    }
 
     /**
      * The VM has ended.

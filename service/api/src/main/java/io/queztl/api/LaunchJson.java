@@ -29,7 +29,8 @@ public final class LaunchJson {
             @Nullable Long parent,
             boolean quiet,
             @Nullable String pool,
-            @Nullable TargetTask migration) {}
+            @Nullable TargetTask migration,
+            @Nullable Boolean debug) {}
 
     /** Gives {@link RecordJson} the declared type from which it derives {@code kind}. */
     public record Envelope(LaunchEvent event) {}
@@ -48,7 +49,8 @@ public final class LaunchJson {
                                 request.parent(),
                                 request.quiet(),
                                 request.pool(),
-                                request.migration())));
+                                request.migration(),
+                                request.debug() ? Boolean.TRUE : null)));
         return encode(members);
     }
 
@@ -81,7 +83,8 @@ public final class LaunchJson {
                     options.parent(),
                     options.quiet(),
                     options.pool(),
-                    options.migration());
+                    options.migration(),
+                    Boolean.TRUE.equals(options.debug()));
         } catch (Json.SyntaxException | RecordJson.ShapeException | IllegalArgumentException e) {
             throw malformed(e.getMessage());
         }

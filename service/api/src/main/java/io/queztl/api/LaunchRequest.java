@@ -1,6 +1,7 @@
 package io.queztl.api;
 
 import io.queztl.api.migration.TargetTask;
+import io.queztl.linux.Log;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
@@ -16,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param quiet the runner reports warnings, but not the steps of the start
  * @param pool the key of the pool that the receiver must belong to; null for a new process
  * @param migration what the runner does as the target of a migration; null to start the guest
+ * @param debug the runner writes debug lines; by default, if the sender does
  */
 public record LaunchRequest(
         VmDefinition vm,
@@ -24,9 +26,22 @@ public record LaunchRequest(
         @Nullable Long parent,
         boolean quiet,
         @Nullable String pool,
-        @Nullable TargetTask migration) {
+        @Nullable TargetTask migration,
+        boolean debug) {
     /** The version of the protocol. A runner rejects requests of any other. */
     public static final int VERSION = 1;
+
+    /** Creates a request with the log level of this process. */
+    public LaunchRequest(
+            VmDefinition vm,
+            @Nullable String id,
+            @Nullable Path log,
+            @Nullable Long parent,
+            boolean quiet,
+            @Nullable String pool,
+            @Nullable TargetTask migration) {
+        this(vm, id, log, parent, quiet, pool, migration, Log.isDebug());
+    }
 
     /** Creates a request to start a guest. */
     public LaunchRequest(
@@ -46,6 +61,6 @@ public record LaunchRequest(
 
     /** Returns a copy that is addressed to a worker of a pool. */
     public LaunchRequest toPool(String key) {
-        return new LaunchRequest(vm, id, log, parent, quiet, key);
+        return new LaunchRequest(vm, id, log, parent, quiet, key, null, debug);
     }
 }

@@ -3,6 +3,7 @@ package io.queztl.api;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.RecordJson;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -14,21 +15,30 @@ import org.jspecify.annotations.Nullable;
  * @param log the path of its log on its node; null if {@code definition} is
  * @param scheduling why it is on its node, or why it waits; null without a record in a cluster
  * @param cannot why each action that the VM does not allow is refused; null if unknown
+ * @param warnings the latest ones on its present node, oldest first; null from an earlier version
  */
 public record VmDetails(
         VmInfo info,
         @Nullable VmDefinition definition,
         @Nullable String log,
         @Nullable String scheduling,
-        @Nullable Map<String, String> cannot) {
+        @Nullable Map<String, String> cannot,
+        @Nullable List<Warning> warnings) {
+    /**
+     * A failure that Queztl has continued after.
+     *
+     * @param time as in {@link VmEvent}
+     */
+    public record Warning(String time, String message) {}
+
     /** Creates the details of a VM without a record in a cluster. */
     public VmDetails(VmInfo info, @Nullable VmDefinition definition, @Nullable String log) {
-        this(info, definition, log, null, null);
+        this(info, definition, log, null, null, null);
     }
 
     /** Returns a copy with another {@link #scheduling}. */
     public VmDetails explained(@Nullable String other) {
-        return new VmDetails(info, definition, log, other, cannot);
+        return new VmDetails(info, definition, log, other, cannot, warnings);
     }
 
     /** Returns the JSON object of {@code queztl inspect} and {@code GET /v1/vms/NAME}. */
@@ -51,6 +61,9 @@ public record VmDetails(
         }
         if (scheduling != null) {
             members.put("scheduling", scheduling);
+        }
+        if (warnings != null && !warnings.isEmpty()) {
+            members.put("warnings", warnings.stream().map(RecordJson.PLAIN::write).toList());
         }
         return members;
     }

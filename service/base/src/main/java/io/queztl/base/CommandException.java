@@ -1,10 +1,13 @@
 package io.queztl.base;
 
+import org.jspecify.annotations.Nullable;
+
 /** An operation has failed: an error code, and a message for the user. */
 public final class CommandException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
     private final ErrorCode code;
+    private @Nullable ErrorDetail detail;
 
     /** The message says what failed, where, and what to do. */
     public CommandException(ErrorCode code, String message) {
@@ -21,6 +24,29 @@ public final class CommandException extends RuntimeException {
     /** An option, request or VM definition is invalid. */
     public static CommandException usage(String message) {
         return new CommandException(ErrorCode.INVALID_ARGUMENT, message);
+    }
+
+    /** Whether a failure is more than a race with another client, or a node that is away. */
+    public static boolean isLasting(Exception e) {
+        return !(e instanceof CommandException known)
+                || (known.code != ErrorCode.NOT_FOUND
+                        && known.code != ErrorCode.CONFLICT
+                        && known.code != ErrorCode.UNAVAILABLE);
+    }
+
+    /** Returns a copy with a detail, if there is one. */
+    public CommandException with(@Nullable ErrorDetail which) {
+        if (which == null) {
+            return this;
+        }
+        CommandException copy = new CommandException(code, String.valueOf(getMessage()), this);
+        copy.detail = which;
+        return copy;
+    }
+
+    /** Which failure it is, for the few that callers react to; otherwise null. */
+    public @Nullable ErrorDetail detail() {
+        return detail;
     }
 
     /** The kind of failure. */

@@ -9,6 +9,7 @@ import io.queztl.api.cluster.FailoverService;
 import io.queztl.api.cluster.Invitations;
 import io.queztl.api.cluster.MigrationService;
 import io.queztl.api.rpc.RpcServer;
+import io.queztl.base.process.NodeLog;
 import io.queztl.cluster.backup.Backups;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.ClusterPart;
@@ -49,9 +50,7 @@ public final class ClusterHost implements AutoCloseable {
      * @param daemonParts builds further parts, each time the node becomes a member
      */
     public ClusterHost(
-            LocalNode local,
-            Function<Cluster, List<ClusterPart>> daemonParts,
-            Consumer<String> log) {
+            LocalNode local, Function<Cluster, List<ClusterPart>> daemonParts, NodeLog log) {
         this.local = local;
         this.daemonParts = daemonParts;
         alone = Parts.alone(local);

@@ -9,6 +9,7 @@ import io.queztl.base.files.LockFile;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.json.Json;
 import io.queztl.base.process.QueztlProgram;
+import io.queztl.linux.Log;
 import io.queztl.store.vm.VmStore;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -26,6 +27,9 @@ import java.util.concurrent.TimeUnit;
 
 /** Starts the user's daemon on demand, and sends it requests. Most commands need no daemon. */
 public final class DaemonClient {
+    /** The log of a daemon that is started on demand, in {@link VmStore#logs}. */
+    public static final String LOG = "daemon.log";
+
     private static final String SOCKET = "queztld";
     private static final String RPC_SOCKET = "queztld-rpc";
     private static final String KEEPER_LOCK = "queztld-keeper";
@@ -61,10 +65,12 @@ public final class DaemonClient {
      */
     public void ensureRunning() throws IOException, InterruptedException {
         if (isRunning() || awaitKeeper()) {
+            Log.debugf(DaemonClient.class, "the daemon is running, and keeps its log level");
             return;
         }
-        Path log = VmStore.of(home).logs().resolve("daemon.log");
-        Process process = start(ProcessBuilder.Redirect.to(log.toFile()));
+        Path log = VmStore.of(home).logs().resolve(LOG);
+        Log.debugf(DaemonClient.class, "starting the daemon, which logs to %s", log);
+        Process process = start(log);
         long begun = System.nanoTime();
         while (System.nanoTime() - begun < TimeUnit.SECONDS.toNanos(START_SECONDS)) {
             try (SocketChannel _ = connect()) {
@@ -78,7 +84,7 @@ public final class DaemonClient {
                 }
                 // Another daemon had the lock: it has just started, or is about to exit.
                 Thread.sleep(OTHER_MILLIS);
-                process = start(ProcessBuilder.Redirect.appendTo(log.toFile()));
+                process = start(log);
             }
         }
         if (process.isAlive()) {
@@ -128,11 +134,11 @@ public final class DaemonClient {
         return false;
     }
 
-    private Process start(ProcessBuilder.Redirect log) throws IOException {
+    private Process start(Path log) throws IOException {
         return QueztlProgram.daemon(home)
                 .directory(Path.of("/").toFile())
                 .redirectInput(Path.of("/dev/null").toFile())
-                .redirectOutput(log)
+                .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()))
                 .redirectErrorStream(true)
                 .start();
     }

@@ -14,6 +14,7 @@ import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.AotCache;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.linux.DescriptorSocket;
+import io.queztl.linux.Log;
 import io.queztl.linux.Reasons;
 import io.queztl.node.process.RunnerConnection;
 import io.queztl.node.process.StandbyRunner;
@@ -173,8 +174,10 @@ public final class Launcher {
         }
         if (standbyFor(request.vm()) instanceof StandbyRunner runner
                 && runner.take() instanceof Process process) {
+            Log.debugf(Launcher.class, "the standby runner %d runs the VM", process.pid());
             return RunnerConnection.toProcess(home, process, request);
         }
+        Log.debugf(Launcher.class, "starting a runner, which logs to %s", log);
         try {
             return RunnerConnection.toNewProcess(home, request, log);
         } catch (IOException e) {
@@ -196,7 +199,7 @@ public final class Launcher {
                 case LaunchEvent.Failed failed -> {
                     // Until it has ended, a pool worker holds the disk that a new start needs.
                     runner.awaitExit();
-                    throw new CommandException(failed.code(), failed.message());
+                    throw failed.exception();
                 }
                 case LaunchEvent.Running _, LaunchEvent.Exited _, LaunchEvent.Listening _ -> {
                     return name;

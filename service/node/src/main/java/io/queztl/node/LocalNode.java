@@ -394,7 +394,16 @@ public final class LocalNode implements Node {
             store().change(vm, metadata -> metadata.wanted(false));
         } catch (CommandException e) {
             // A full disk must not prevent a stop.
-            Log.debug(LocalNode.class, "the record of a stop", e);
+            if (vm.metadataDamage() != null || !vm.metadata().restart().equals(Restart.NO)) {
+                vm.warn(
+                        LocalNode.class,
+                        "cannot record the stop",
+                        e,
+                        "its restart policy may start it again; check the data folder's"
+                                + " disk, and stop it again");
+            } else {
+                Log.debug(LocalNode.class, "the record of a stop", e);
+            }
         }
     }
 
@@ -449,17 +458,22 @@ public final class LocalNode implements Node {
     @Override
     public VmDetails inspect(String vm) {
         VmInfo info = get(vm);
-        if (info.id() == null || info.state().equals(VmInfo.DAMAGED)) {
+        if (info.id() == null) {
             return new VmDetails(info, null, null);
         }
         StoredVm stored = store().get(info.id());
+        List<VmDetails.Warning> warnings = store().journal().warnings(stored);
+        if (info.state().equals(VmInfo.DAMAGED)) {
+            return new VmDetails(info, null, null, null, null, warnings);
+        }
         VmDefinition definition = StoredDefinition.read(stored, home);
         return new VmDetails(
                 info,
                 definition,
                 stored.log().toString(),
                 null,
-                NodeFacts.cannot(home, definition, stored));
+                NodeFacts.cannot(home, definition, stored),
+                warnings);
     }
 
     @Override

@@ -70,10 +70,12 @@ public final class PoolClient {
                 if (pristine || key.equals(PoolKey.any(home))) {
                     DescriptorSocket worker = offerTo(key, request);
                     if (worker != null) {
+                        Log.debugf(PoolClient.class, "a worker of a pool runs the VM");
                         return worker;
                     }
                 }
             }
+            Log.debugf(PoolClient.class, "no pool has a ready worker for this VM");
         } catch (IOException | CommandException e) {
             Log.debug(PoolClient.class, "the search for a pool worker", e);
         }

@@ -113,7 +113,8 @@ public abstract class RoutingNode implements Node {
                             found.definition(),
                             found.log(),
                             found.scheduling(),
-                            found.cannot());
+                            found.cannot(),
+                            found.warnings());
                 });
     }
 

@@ -3,6 +3,7 @@ package io.queztl.node;
 import io.queztl.api.spec.Restart;
 import io.queztl.base.CommandException;
 import io.queztl.base.process.ServiceLoop;
+import io.queztl.linux.Log;
 import io.queztl.store.vm.Restarts;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmMetadata;
@@ -68,6 +69,11 @@ public final class Supervisor {
         this.node = node;
         this.log = log;
         this.supervised = supervised;
+    }
+
+    /** Writes a message of a supervisor to the log of this process, and to the VM's events. */
+    public static void warn(@Nullable StoredVm vm, String message) {
+        Log.warn(Supervisor.class, vm, message);
     }
 
     /** Returns whether a VM with a restart policy is running or about to be restarted. */

@@ -8,6 +8,7 @@ import io.queztl.api.migration.TargetCheck;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
+import io.queztl.linux.Log;
 import io.queztl.linux.Terminal;
 import io.queztl.runner.anchor.AnchorProcess;
 import io.queztl.runner.migration.TargetAccelerator;
@@ -43,6 +44,8 @@ public final class DetachedRun {
             log.mark(file);
         }
         LaunchReporter reporter = new LaunchReporter(home, request, file, log, channel);
+        Log.setDebug(request.debug());
+        Log.writeTo(reporter::log);
         HostIo io =
                 new HostIo(
                         request.vm().spec().interactive()

@@ -12,6 +12,7 @@ import io.queztl.base.files.MemoryPromise;
 import io.queztl.base.process.OpenJars;
 import io.queztl.base.process.Privileges;
 import io.queztl.base.process.ShutdownHook;
+import io.queztl.linux.Log;
 import io.queztl.linux.Reasons;
 import io.queztl.machine.memory.RamFile;
 import io.queztl.runner.agent.GuestAgent;
@@ -219,14 +220,14 @@ final class GuestRun {
                         shares,
                         agent,
                         incoming == null ? announced : incoming.arrived(),
-                        this::warn);
+                        this::report);
     }
 
     private @Nullable Relays startRelays() {
         RelaySettings settings = RelaySettings.of(spec.guest());
         return settings == null
                 ? null
-                : Relays.start(context.home(), settings, lastingAgent, announced, this::warn);
+                : Relays.start(context.home(), settings, lastingAgent, announced, this::report);
     }
 
     private void start(@Nullable HealthProbes probes, boolean dropPrivileges)
@@ -435,13 +436,13 @@ final class GuestRun {
     }
 
     private void endForMemory() {
-        warn("the guest has taken far more memory than its limit, and is stopped.");
+        report("the guest has taken far more memory than its limit, and is stopped.");
         built.status().reportOutOfMemory();
         vm.stop();
     }
 
     private void pausedByWatchdog() {
-        warn("the watchdog has paused the guest; see 'queztl resume'.");
+        report("the watchdog has paused the guest; see 'queztl resume'.");
     }
 
     private void announce(String name) {
@@ -523,6 +524,12 @@ final class GuestRun {
                 port.isOutOfMemory(),
                 difference != null,
                 running instanceof RunningVm served && served.stopsWithHost());
+    }
+
+    /** Prints a warning, and adds it to the VM's events. */
+    private void report(String message) {
+        warn(message);
+        Log.recordPrinted(message);
     }
 
     private void warn(String message) {

@@ -7,6 +7,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
+import io.queztl.linux.Log;
 import io.queztl.runner.migration.IncomingMigration;
 import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.PendingFiles;
@@ -39,6 +40,7 @@ final class IncomingRun {
         try (VmLock lock = VmLock.incoming(vm, request.migration());
                 IncomingMigration migration =
                         new IncomingMigration(home, lock, request, reporter::tookOverLog)) {
+            Log.recordIn(message -> lock.vm().recordWarning(message));
             // First, so that the source connects and prepares during the warm-up.
             reporter.listening(migration.port());
             WarmUp.briefly(home, launch.vm().spec());

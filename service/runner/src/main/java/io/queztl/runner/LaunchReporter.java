@@ -2,16 +2,19 @@ package io.queztl.runner;
 
 import io.queztl.api.LaunchEvent;
 import io.queztl.api.LaunchRequest;
+import io.queztl.api.LogMark;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.linux.Log;
+import io.queztl.linux.LogEntry;
 import io.queztl.runner.anchor.AnchorProcess;
 import io.queztl.store.vm.CappedLog;
 import io.queztl.store.vm.LogMarks;
 import io.queztl.store.vm.LogWriter;
 import io.queztl.store.vm.TransientLogs;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -81,6 +84,19 @@ final class LaunchReporter implements RunListener {
         send(new LaunchEvent.Progress(text));
     }
 
+    /** Writes an entry to the VM's log, and until the guest starts also to the launcher. */
+    void log(LogEntry entry) {
+        if (!hasStarted()) {
+            line(entry.brief());
+        }
+        byte[] bytes = (entry.timed() + "\n").getBytes(StandardCharsets.UTF_8);
+        try {
+            writer.write(LogMark.Source.MESSAGE, bytes, 0, bytes.length);
+        } catch (IOException e) {
+            // A warning still reaches the VM's events.
+        }
+    }
+
     /** Whether the guest has started. */
     synchronized boolean hasStarted() {
         return started;
@@ -145,7 +161,7 @@ final class LaunchReporter implements RunListener {
 
     /** The run has failed, and has released the VM and its name. */
     void failed(CommandException e) {
-        send(new LaunchEvent.Failed(e.code(), String.valueOf(e.getMessage())));
+        send(LaunchEvent.Failed.of(e));
         over.countDown();
     }
 

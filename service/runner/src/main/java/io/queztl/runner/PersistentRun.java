@@ -27,6 +27,7 @@ final class PersistentRun {
             RunnerFactory runners)
             throws IOException, InterruptedException {
         try (VmLock lock = VmLock.take(vm)) {
+            Log.recordIn(message -> lock.vm().recordWarning(message));
             HostIo streams = OutputLog.streams(vm, io);
             // Only a guest that boots unpacks the pending files.
             boolean boots = !RestoredState.of(vm.folder()).willResume();
@@ -78,7 +79,14 @@ final class PersistentRun {
                 PendingFiles.done(lock.vm());
             } catch (IOException e) {
                 // The next start unpacks them again.
-                Log.debug(PersistentRun.class, "the removal of pending files", e);
+                lock.vm()
+                        .warn(
+                                PersistentRun.class,
+                                "cannot delete the files that were copied into it before its"
+                                        + " start",
+                                e,
+                                "the next start unpacks them again, over later changes; check"
+                                        + " the data folder's disk");
             }
         }
         return status;

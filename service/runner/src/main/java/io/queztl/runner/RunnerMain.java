@@ -10,6 +10,7 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostSupport;
 import io.queztl.base.process.Privileges;
+import io.queztl.base.process.ProcessLog;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.devices.net.NamedNetwork;
 import io.queztl.devices.net.PortNetwork;
@@ -59,6 +60,8 @@ public final class RunnerMain {
     public static void main(String[] arguments) {
         CrashHandler.install();
         Home home = new Home(System.getenv());
+        ProcessLog.readLevel(home);
+        ProcessLog.ofService(null);
         if (System.getProperty(QueztlProgram.VM_NODE) != null) {
             System.exit(NodeProcess.run(home, System.in, System.out));
         }
@@ -102,7 +105,7 @@ public final class RunnerMain {
 
     private static int reject(EventChannel channel, CommandException e) {
         try {
-            channel.send(new LaunchEvent.Failed(e.code(), String.valueOf(e.getMessage())));
+            channel.send(LaunchEvent.Failed.of(e));
         } catch (IOException gone) {
             Log.debug(RunnerMain.class, "the connection to the launcher", gone);
         }

@@ -5,6 +5,7 @@ import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
+import io.queztl.base.process.ProcessLog;
 import java.io.IOException;
 
 /**
@@ -20,6 +21,8 @@ public final class TrainingMain {
     public static void main(String[] arguments) throws IOException, InterruptedException {
         CrashHandler.install();
         Home home = new Home(System.getenv());
+        ProcessLog.readLevel(home);
+        ProcessLog.ofService(null);
         VmRunner.prepare();
         Guest guest = new Guest.Stock("true", new Guest.Linux(null, false, false, false));
         VmSpec spec = VmSpec.builder(guest).memoryBytes(MEMORY_BYTES).userNetwork().agent().build();

@@ -12,6 +12,7 @@ import io.queztl.base.process.HostIo;
 import io.queztl.base.process.Privileges;
 import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.guests.oci.ImageStore;
+import io.queztl.linux.Log;
 import io.queztl.runner.boot.ImageGuest;
 import io.queztl.runner.console.StdioMode;
 import io.queztl.runner.control.ControlSocket;
@@ -39,6 +40,7 @@ import io.queztl.store.volume.VolumeLocks;
 import io.queztl.vmm.builder.VirtualMachine;
 import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
+import java.util.Objects;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -230,11 +232,23 @@ public final class VmRunner {
             for (VmSource source : sources) {
                 BuiltVm built = source.open(context);
                 if (built != null) {
+                    logStart(source, built);
                     return built;
                 }
             }
         }
         throw new IllegalStateException("a cold boot always yields a VM");
+    }
+
+    private static void logStart(VmSource source, BuiltVm built) {
+        Log.debugf(
+                VmRunner.class,
+                "the VM comes from %s; kernel: %s; accelerator: %s (%s)",
+                source.getClass().getSimpleName(),
+                Objects.requireNonNullElse(
+                        built.config().kernel(), "in the saved state or firmware"),
+                built.accelerator().name(),
+                built.accelerator().reason());
     }
 
     /** Completes the requested health check from the image, which has been pulled by now. */

@@ -152,9 +152,15 @@ public final class Log {
         }
     }
 
-    /** Writes what a library has logged through {@code java.util.logging} to the destination. */
-    public static void relay(LogEntry.Level level, String logger, String text, @Nullable Throwable e) {
-        if (destination instanceof Consumer<LogEntry> entries
+    /**
+     * Writes a record of {@code java.util.logging} to the destination, unless it is an entry that
+     * the destination has just received.
+     */
+    public static void relay(
+            LogEntry.Level level, String logger, String text, @Nullable Throwable e) {
+        boolean written = WRITING.get() != null && (debug || level != LogEntry.Level.DEBUG);
+        if (!written
+                && destination instanceof Consumer<LogEntry> entries
                 && admit(level, logger, text) instanceof String admitted) {
             entries.accept(LogEntry.of(level, logger, null, admitted, e));
         }
@@ -175,12 +181,11 @@ public final class Log {
     /** Identifies the place of a warning, also through a few methods that only pass it on. */
     private static String callers() {
         return StackWalker.getInstance()
-                .walk(
-                        frames ->
-                                frames.filter(each -> !each.getClassName().equals(Log.class.getName()))
-                                        .limit(3)
-                                        .toList()
-                                        .toString());
+                .walk(frames ->
+                        frames.filter(each -> !each.getClassName().equals(Log.class.getName()))
+                                .limit(3)
+                                .toList()
+                                .toString());
     }
 
     private static void publish(LogEntry entry, @Nullable Throwable bug) {

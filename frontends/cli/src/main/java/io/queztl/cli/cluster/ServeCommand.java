@@ -8,14 +8,18 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.Durations;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.NameCache;
+import io.queztl.base.process.NodeLog;
 import io.queztl.base.process.OpenJars;
+import io.queztl.base.process.ProcessLog;
 import io.queztl.base.process.ShutdownHook;
+import io.queztl.linux.Log;
 import io.queztl.linux.Reasons;
 import io.queztl.node.serve.ServeOptions;
 import io.queztl.node.serve.ServedNode;
 import io.queztl.node.serve.SharedSecret;
 import io.queztl.runner.ExitStatus;
 import io.queztl.store.cluster.MemberFile;
+import io.queztl.store.vm.VmStore;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetSocketAddress;
@@ -111,10 +115,9 @@ final class ServeCommand implements Callable<Integer> {
         Map<String, String> environment = new HashMap<>(home.environment());
         environment.remove(SECRET);
         ServedNode node =
-                new ServedNode(
-                        new Home(environment),
-                        options,
-                        line -> io.err().println("queztl: " + line));
+                new ServedNode(new Home(environment), options, NodeLog.of(ServedNode.class));
+        ProcessLog.ofService(null);
+        Log.recordIn(VmStore.of(home).journal()::noteWarning);
         CompletableFuture<Boolean> stopped = new CompletableFuture<>();
         try (ShutdownHook _ = ShutdownHook.add("queztl-stop", () -> stop(node, stopped))) {
             node.run();

@@ -17,7 +17,8 @@ import picocli.CommandLine.Option;
         name = "events",
         description = {
             "Prints a line whenever a persistent VM is created, starts, ends, migrates, is renamed or deleted, or"
-                    + " becomes healthy or unhealthy, and whenever a group changes."
+                    + " becomes healthy or unhealthy, and whenever a group changes; also the"
+                    + " warnings about VMs and nodes."
         },
         mixinStandardHelpOptions = true)
 final class EventsCommand extends NodeCommand {

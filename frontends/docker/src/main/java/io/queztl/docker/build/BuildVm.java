@@ -18,7 +18,6 @@ import io.queztl.guests.oci.Account;
 import io.queztl.guests.oci.BuildDisks;
 import io.queztl.guests.oci.DiskFolder;
 import io.queztl.guests.oci.ImageStore;
-import io.queztl.linux.Log;
 import io.queztl.store.vm.PendingFiles;
 import io.queztl.store.vm.StoredDefinition;
 import io.queztl.vmm.config.DiskConfig;
@@ -310,7 +309,13 @@ public final class BuildVm {
                     containers.remove(container, true);
                 }
             } catch (DockerException | CommandException | IOException e) {
-                Log.debug(BuildVm.class, "removing the container of a build", e);
+                container
+                        .vm()
+                        .warn(
+                                BuildVm.class,
+                                "cannot remove this container of an earlier build",
+                                e,
+                                "remove it with 'docker rm -f'");
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
             }

@@ -116,7 +116,11 @@ final class StageWork {
             }
         } catch (IOException | CommandException e) {
             // The next build repeats the step.
-            Log.debug(StageWork.class, "caching a build step", e);
+            Log.warn(
+                    StageWork.class,
+                    "cannot cache a build step",
+                    e,
+                    "the next build repeats it; check the free space with 'queztl" + " df'");
         }
     }
 

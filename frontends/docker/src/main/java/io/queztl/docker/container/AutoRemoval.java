@@ -85,7 +85,17 @@ final class AutoRemoval {
             }
         } catch (CommandException e) {
             // It has migrated, or a client has removed it or started it again.
-            Log.debug(AutoRemoval.class, "a container with --rm", e);
+            if (CommandException.isLasting(e)) {
+                container
+                        .vm()
+                        .warn(
+                                AutoRemoval.class,
+                                "cannot remove the container, which has --rm",
+                                e,
+                                "remove it with 'docker rm -f'");
+            } else {
+                Log.debug(AutoRemoval.class, "a container with --rm", e);
+            }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

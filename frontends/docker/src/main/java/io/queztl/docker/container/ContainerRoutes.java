@@ -120,7 +120,13 @@ public final class ContainerRoutes {
             containers.remove(container, true);
             containers.removeVolumes(container);
         } catch (CommandException | DockerException e) {
-            Log.debug(ContainerRoutes.class, "a container with --rm that did not start", e);
+            container
+                    .vm()
+                    .warn(
+                            ContainerRoutes.class,
+                            "cannot remove the container, which has --rm and did not start",
+                            e,
+                            "remove it with 'docker rm -f'");
         }
     }
 
@@ -304,7 +310,11 @@ public final class ContainerRoutes {
                 reclaimed += each.members().get("SizeRw") instanceof Long bytes ? bytes : 0;
                 done.add(each.id());
             } catch (CommandException e) {
-                Log.debug(ContainerRoutes.class, "pruning a container on another node", e);
+                Log.warn(
+                        ContainerRoutes.class,
+                        "cannot prune container %.12s on another node".formatted(each.id()),
+                        e,
+                        "it stays; prune again later");
             }
         }
         exchange.json(200, Map.of("ContainersDeleted", done, "SpaceReclaimed", reclaimed));

@@ -7,6 +7,7 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecBuilder;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.ErrorDetail;
 import io.queztl.base.json.JsonObject;
 import io.queztl.base.process.InputSource;
 import io.queztl.docker.cluster.ClusterEngines;
@@ -55,9 +56,6 @@ public final class Containers implements ImageUse {
     private static final Duration ARRIVAL_GRACE = Duration.ofSeconds(3);
 
     private static final long YOUNG_NANOS = Duration.ofSeconds(2).toNanos();
-
-    /** How the start of a VM fails if the default network is full. */
-    private static final String FULL = "cannot join network 'bridge': it already has the maximum";
 
     private final LocalNode node;
     private final ClusterEngines cluster;
@@ -366,7 +364,7 @@ public final class Containers implements ImageUse {
         try {
             node.start(container.id(), line -> {});
         } catch (CommandException e) {
-            if (!String.valueOf(e.getMessage()).contains(FULL)
+            if (e.detail() != ErrorDetail.DEFAULT_NETWORK_FULL
                     || container.networks().stream()
                             .noneMatch(each ->
                                     each.network().equals(Membership.DEFAULT)
@@ -415,7 +413,13 @@ public final class Containers implements ImageUse {
             try {
                 autoRemoval.watch(container, Duration.ZERO);
             } catch (CommandException | DockerException e) {
-                Log.debug(Containers.class, "a container with --rm", e);
+                container
+                        .vm()
+                        .warn(
+                                Containers.class,
+                                "cannot watch the container for --rm",
+                                e,
+                                "remove it with 'docker rm' after its end");
             }
         }
     }
@@ -456,7 +460,15 @@ public final class Containers implements ImageUse {
                 autoRemoval.watch(container, ARRIVAL_GRACE);
             }
         } catch (CommandException | DockerException e) {
-            Log.debug(Containers.class, "a container with --rm", e);
+            if (container != null) {
+                container
+                        .vm()
+                        .warn(
+                                Containers.class,
+                                "cannot watch the migrated container for --rm",
+                                e,
+                                "remove it with 'docker rm' after its end");
+            }
         }
     }
 

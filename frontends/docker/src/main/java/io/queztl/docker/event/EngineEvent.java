@@ -10,7 +10,7 @@ import java.util.concurrent.TimeUnit;
 /**
  * An event as Docker describes it.
  *
- * @param type {@code container}, {@code image}, {@code network} or {@code volume}
+ * @param type {@code container}, {@code image}, {@code network}, {@code volume} or {@code daemon}
  * @param action a word, for some events with a colon and details
  * @param attributes the object's name and labels, among others
  */

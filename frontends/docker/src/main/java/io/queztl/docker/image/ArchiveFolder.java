@@ -44,7 +44,11 @@ public final class ArchiveFolder implements AutoCloseable {
         try {
             WorkFolder.clean(parent(home), PREFIX);
         } catch (IOException | CommandException e) {
-            Log.debug(ArchiveFolder.class, "the cleaning of image archives", e);
+            Log.warn(
+                    ArchiveFolder.class,
+                    "cannot delete the image archives of an earlier daemon",
+                    e,
+                    "they take space in the cache folder until they are deleted");
         }
     }
 

@@ -4,7 +4,6 @@ import io.queztl.api.StopOptions;
 import io.queztl.api.control.Operation;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
-import io.queztl.base.CommandException;
 import io.queztl.base.json.JsonObject;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
@@ -12,7 +11,6 @@ import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
 import io.queztl.docker.image.StoredImages;
-import io.queztl.linux.Log;
 import io.queztl.linux.Reasons;
 import io.queztl.node.LocalNode;
 import io.queztl.store.snapshot.CloneSpec;
@@ -30,13 +28,18 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The checkpoints of {@code docker checkpoint}, in a container's folder or in one of the user's.
  */
 public final class ContainerCheckpoints {
-    private static final long FLUSH_MILLIS = 30_000;
+    private static final long FLUSH_SECONDS = 30;
 
     private final Containers containers;
     private final LocalNode node;
@@ -114,7 +117,7 @@ public final class ContainerCheckpoints {
         List<ShareConfig> volumes = Capture.ownVolumes(node, container, spec);
         boolean resume = !node.get(container.id()).state().equals("paused");
         if (exit && resume) {
-            Thread.startVirtualThread(this::flush).join(FLUSH_MILLIS);
+            flush(containers, container);
         }
         node.call(container.id(), new Operation.Pause());
         try {
@@ -136,12 +139,32 @@ public final class ContainerCheckpoints {
     }
 
     /** The guest gets no shutdown, and a start without the checkpoint must find its files. */
-    private void flush() {
+    static void flush(Containers containers, Container container) throws InterruptedException {
+        FutureTask<Integer> sync =
+                new FutureTask<>(() ->
+                        containers.runScript(
+                                container, "sync", null, OutputStream.nullOutputStream()));
+        Thread.startVirtualThread(sync);
+        Throwable failure;
         try {
-            containers.runScript(container, "sync", null, OutputStream.nullOutputStream());
-        } catch (IOException | CommandException e) {
-            Log.debug(ContainerCheckpoints.class, "the sync before a checkpoint", e);
+            int status = sync.get(FLUSH_SECONDS, TimeUnit.SECONDS);
+            if (status == 0) {
+                return;
+            }
+            failure = new IOException("'sync' has ended with status " + status);
+        } catch (ExecutionException e) {
+            failure = Objects.requireNonNull(e.getCause());
+        } catch (TimeoutException e) {
+            failure = new IOException("no answer within %d s".formatted(FLUSH_SECONDS));
         }
+        container
+                .vm()
+                .warn(
+                        ContainerCheckpoints.class,
+                        "cannot sync the guest's files before its checkpoint",
+                        failure,
+                        "a start without the checkpoint may lack the last writes; start"
+                                + " it with --checkpoint");
     }
 
     private void remove(String name) throws DockerException {

@@ -5,6 +5,7 @@ import io.queztl.api.request.GuestOutput;
 import io.queztl.api.spec.Guest;
 import io.queztl.base.CommandException;
 import io.queztl.base.process.ShellText;
+import io.queztl.devices.net.user.BlockedAccess;
 import io.queztl.linux.Log;
 import io.queztl.node.LocalNode;
 import io.queztl.store.vm.Health;
@@ -53,8 +54,6 @@ final class Readiness implements AutoCloseable {
     /** 10.0.2.15, the address of a guest that is in no network. */
     private static final String TWIN_ADDRESS = "0F02000A";
 
-    private static final Pattern BLOCKED =
-            Pattern.compile("queztl: blocked the guest's access to ([ -~]{1,300}?), which");
     private static final long MAX_LOG = 16 << 20;
 
     /** In CPUs. */
@@ -203,9 +202,8 @@ final class Readiness implements AutoCloseable {
             throw new UnsuitableException("its log exceeds 16 MiB before it is ready");
         }
         String itself = ((Guest.Image) plan.spec().guest()).hostName() + ".";
-        Matcher m = BLOCKED.matcher(Files.readString(vm.log(), StandardCharsets.ISO_8859_1));
-        while (m.find()) {
-            String place = m.group(1);
+        for (String place :
+                BlockedAccess.readAll(Files.readString(vm.log(), StandardCharsets.ISO_8859_1))) {
             if (!(place + ".").startsWith(itself) && !place.endsWith(".arpa")) {
                 throw new UnsuitableException("it contacts %s before it is ready".formatted(place));
             }

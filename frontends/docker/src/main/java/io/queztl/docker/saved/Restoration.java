@@ -7,7 +7,6 @@ import io.queztl.docker.container.Container;
 import io.queztl.guests.oci.RootDisk;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.LinuxException;
-import io.queztl.linux.Log;
 import io.queztl.linux.Names;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.snapshot.SavedContainer;
@@ -128,7 +127,11 @@ final class Restoration implements AutoCloseable {
             RootDisk.deleteSuperseded(vm.folder());
             PendingFiles.done(vm);
         } catch (IOException e) {
-            Log.debug(Restoration.class, "the files of a container that was just removed", e);
+            vm.warn(
+                    Restoration.class,
+                    "cannot delete the files that its snapshot has replaced",
+                    e,
+                    "they take space until the container is removed");
         }
     }
 

@@ -8,12 +8,12 @@ import io.queztl.docker.container.Containers;
 import io.queztl.docker.container.ReadyLabel;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.HttpExchange;
-import io.queztl.linux.Log;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.vm.PendingFiles;
 import io.queztl.store.vm.ReadyNote;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
+import java.io.Flushable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -91,7 +91,9 @@ public final class SavedStarts implements ContainerRoutes.Starter {
             startAsUsual(container, "its snapshot could not be restored: " + e.getMessage());
             snapshots.discard(snapshot.key);
         } finally {
-            Thread.ofVirtual().name("queztl-docker-sync").start(() -> syncLater(snapshot.files));
+            Thread.ofVirtual()
+                    .name("queztl-docker-sync")
+                    .start(() -> syncLater(container.vm(), snapshot.files));
         }
     }
 
@@ -141,12 +143,25 @@ public final class SavedStarts implements ContainerRoutes.Starter {
         }
     }
 
-    private static void syncLater(Restoration files) {
+    private static void syncLater(StoredVm vm, Restoration files) {
         try (files) {
             Thread.sleep(SYNC_DELAY);
-            files.sync();
-        } catch (IOException | InterruptedException e) {
-            Log.debug(SavedStarts.class, "the sync of a container's volumes", e);
+            sync(vm, files::sync);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /** The container is running by now, so a failure is a warning. */
+    static void sync(StoredVm vm, Flushable volumes) {
+        try {
+            volumes.flush();
+        } catch (IOException e) {
+            vm.warn(
+                    SavedStarts.class,
+                    "cannot sync the volumes from its ready snapshot",
+                    e,
+                    "a power cut may damage their files; check the data folder's" + " disk");
         }
     }
 }

@@ -68,7 +68,11 @@ final class PortForwarder implements BuiltinContainer {
         try {
             containers.list().forEach(this::send);
         } catch (IOException e) {
-            Log.debug(PortForwarder.class, "ports for containers", e);
+            Log.warn(
+                    PortForwarder.class,
+                    "cannot list the containers that need the host's exposed ports",
+                    e,
+                    "running ones cannot reach the new ports; restart them");
         }
     }
 
@@ -89,7 +93,17 @@ final class PortForwarder implements BuiltinContainer {
             }
             containers.node().call(container.id(), new Operation.HostPorts(now));
         } catch (CommandException e) {
-            Log.debug(PortForwarder.class, "ports for a container", e);
+            if (container.vm().running()) {
+                container
+                        .vm()
+                        .warn(
+                                PortForwarder.class,
+                                "cannot forward the host's exposed ports",
+                                e,
+                                "the container cannot reach them; restart it");
+            } else {
+                Log.debug(PortForwarder.class, "ports for a container", e);
+            }
         }
     }
 

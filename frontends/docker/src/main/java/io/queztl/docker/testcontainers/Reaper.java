@@ -312,7 +312,11 @@ final class Reaper implements BuiltinContainer {
                 containers.volumes().removeUnused(labels);
                 containers.images().removeUnused(containers, labels);
             } catch (IOException | CommandException e) {
-                Log.debug(Reaper.class, "removing the resources of a test session", e);
+                Log.warn(
+                        Reaper.class,
+                        "cannot remove the resources of a test session",
+                        e,
+                        "they stay; remove them with 'docker system prune'");
             }
         }
     }
@@ -326,7 +330,12 @@ final class Reaper implements BuiltinContainer {
             try {
                 containers.migrated().remove(each, true);
             } catch (CommandException e) {
-                Log.debug(Reaper.class, "removing a container on another node", e);
+                Log.warn(
+                        Reaper.class,
+                        "cannot remove container %.12s of a test session on another node"
+                                .formatted(each.id()),
+                        e,
+                        "remove it with 'docker rm -f'");
             }
         }
     }
@@ -336,7 +345,13 @@ final class Reaper implements BuiltinContainer {
             containers.remove(container, true);
             containers.removeVolumes(container);
         } catch (CommandException | DockerException e) {
-            Log.debug(Reaper.class, "removing a container of a test session", e);
+            container
+                    .vm()
+                    .warn(
+                            Reaper.class,
+                            "cannot remove this container of a test session",
+                            e,
+                            "remove it with 'docker rm -f'");
         }
     }
 

@@ -88,7 +88,11 @@ public final class ControlServer implements AutoCloseable {
                 return;
             } catch (IOException e) {
                 // Possibly temporary, for example when the host is out of file descriptors.
-                Log.debug(ControlServer.class, "an incoming connection", e);
+                Log.warn(
+                        ControlServer.class,
+                        "cannot accept a connection to the control socket",
+                        e,
+                        "commands wait until that works again; check 'ulimit -n'");
                 pause();
             }
         }
@@ -133,7 +137,10 @@ public final class ControlServer implements AutoCloseable {
                 } catch (ControlException e) {
                     connection.refuse(String.valueOf(e.getMessage()));
                 } catch (RuntimeException e) {
-                    Log.debug(ControlServer.class, "a request", e);
+                    Log.error(
+                            ControlServer.class,
+                            "a control request has met a bug; please report it.",
+                            e);
                     connection.refuse("internal error in Queztl; please report it: " + e + ".");
                 }
                 peer.since = System.nanoTime();

@@ -1,10 +1,10 @@
 package io.queztl.api.request;
 
+import io.queztl.linux.Log;
 import org.jspecify.annotations.Nullable;
 
 /** Formats and logs the failures of requests. */
 public final class Failures {
-    private static final System.Logger LOG = System.getLogger(Failures.class.getName());
     private static final int MAX_MESSAGE = 4096;
 
     private Failures() {}
@@ -31,9 +31,6 @@ public final class Failures {
      * @param bug the exception, if its stack trace is of use
      */
     public static void log(String what, @Nullable String message, @Nullable Throwable bug) {
-        LOG.log(
-                System.Logger.Level.ERROR,
-                shortened("%s failed with status 500: %s".formatted(what, message)),
-                bug);
+        Log.error(Failures.class, "%s failed with status 500: %s".formatted(what, message), bug);
     }
 }

@@ -5,6 +5,7 @@ import io.queztl.api.control.Follower;
 import io.queztl.api.control.VmStream;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.ErrorDetail;
 import io.queztl.base.json.FormatVersion;
 import io.queztl.base.json.RecordJson;
 import java.io.IOException;
@@ -136,7 +137,8 @@ final class ClientCall {
                 members.get("status") instanceof Long status
                         ? ErrorCode.ofExitStatus(status.intValue())
                         : ErrorCode.INTERNAL;
-        return new CommandException(code, String.valueOf(members.get("message")));
+        return new CommandException(code, String.valueOf(members.get("message")))
+                .with(ErrorDetail.named(members.get("detail")));
     }
 
     private void send(ClientConnection client, int kind, Object value) {

@@ -5,6 +5,7 @@ import io.queztl.api.control.Follower;
 import io.queztl.api.control.VmStream;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.ErrorDetail;
 import io.queztl.base.json.FormatVersion;
 import io.queztl.base.json.RecordJson;
 import io.queztl.linux.Log;
@@ -16,6 +17,7 @@ import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.lang.reflect.Type;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -232,8 +234,13 @@ final class ServerCall {
                         ? String.valueOf(failure.getMessage())
                         : "the daemon failed: %s.".formatted(failure);
         answered = true;
-        connection.send(
-                RpcConnection.ERROR, Map.of("status", code.exitStatus(), "message", message));
+        Map<String, Object> error =
+                new HashMap<>(Map.of("status", code.exitStatus(), "message", message));
+        if (failure instanceof CommandException known
+                && known.detail() instanceof ErrorDetail detail) {
+            error.put("detail", detail.name());
+        }
+        connection.send(RpcConnection.ERROR, error);
     }
 
     /** Ends the call, as far as possible, because its client has left. */

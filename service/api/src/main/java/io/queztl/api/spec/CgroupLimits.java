@@ -41,7 +41,7 @@ public record CgroupLimits(long memoryBytes, long cpuPercent, long elasticBytes)
     /** Returns a script that updates them in a running container, and does nothing elsewhere. */
     public String updateScript() {
         String script =
-                "cd /dev/.queztl && echo %s >memory.max && echo %s >cpu.max"
+                "cd /dev/.queztl || exit 0; echo %s >memory.max && echo %s >cpu.max"
                         .formatted(memoryMax(), cpuMax());
         return elasticBytes == 0
                 ? script

@@ -9,6 +9,7 @@ import io.queztl.api.control.Operation;
 import io.queztl.api.control.VmStream;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.ErrorDetail;
 import io.queztl.base.files.Home;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -95,7 +96,8 @@ public class RpcTest {
 
         @Override
         public void refuse(String message) {
-            throw new CommandException(ErrorCode.CONFLICT, message);
+            throw new CommandException(ErrorCode.CONFLICT, message)
+                    .with(ErrorDetail.MIGRATION_CANCELLED);
         }
 
         @Override
@@ -176,7 +178,10 @@ public class RpcTest {
         assertThatThrownBy(() -> sample.refuse("no."))
                 .isInstanceOfSatisfying(
                         CommandException.class,
-                        e -> assertThat(e.code()).isEqualTo(ErrorCode.CONFLICT))
+                        e -> {
+                            assertThat(e.code()).isEqualTo(ErrorCode.CONFLICT);
+                            assertThat(e.detail()).isEqualTo(ErrorDetail.MIGRATION_CANCELLED);
+                        })
                 .hasMessage("no.");
         assertThat(accepted).hasSize(1);
     }

@@ -1,8 +1,13 @@
 package io.queztl.base.files;
 
+import io.queztl.linux.Log;
 import java.io.IOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.SimpleFileVisitor;
 import java.nio.file.attribute.BasicFileAttributes;
@@ -10,9 +15,16 @@ import org.jspecify.annotations.Nullable;
 
 /** Operations on a folder with everything in it. */
 public final class FileTrees {
+    private static volatile boolean confined;
+
     private FileTrees() {}
 
-    /** Deletes a file, or a folder with its content. A failure leaves the rest, and is ignored. */
+    /** Notes that this process is confined, and leaves to others what it may not delete. */
+    public static void expectRefusals() {
+        confined = true;
+    }
+
+    /** Deletes a file, or a folder with its content. A failure leaves the rest, and is logged. */
     public static void deleteQuietly(Path folder) {
         try {
             Files.walkFileTree(
@@ -33,8 +45,26 @@ public final class FileTrees {
                         }
                     });
         } catch (IOException e) {
-            // The callers delete what nothing refers to any more.
+            reportLeftover(folder, e);
         }
         WorkFolder.ended(folder);
+    }
+
+    /** Warns that unused files stay in a folder, unless another process is at work there. */
+    public static void reportLeftover(Path folder, IOException e) {
+        if (!Files.exists(folder, LinkOption.NOFOLLOW_LINKS)) {
+            return;
+        }
+        if (e instanceof NoSuchFileException
+                || e instanceof DirectoryNotEmptyException
+                || (confined && e instanceof AccessDeniedException)) {
+            Log.debug(FileTrees.class, "a deletion", e);
+        } else {
+            Log.warn(
+                    FileTrees.class,
+                    "cannot delete unused files",
+                    e,
+                    "they take space until you delete them");
+        }
     }
 }

@@ -72,7 +72,15 @@ public final class MemoryPromise implements AutoCloseable {
             }
         } catch (IOException | CommandException | LinuxException e) {
             // A VM also runs without a runtime folder.
-            Log.debug(MemoryPromise.class, "the admission of a VM", e);
+            if (!(e instanceof CommandException)) {
+                Log.warn(
+                        MemoryPromise.class,
+                        "cannot record the VM's memory in the runtime folder",
+                        e,
+                        "VMs may together exceed their cgroup's limit; check" + " XDG_RUNTIME_DIR");
+            } else {
+                Log.debug(MemoryPromise.class, "the admission of a VM", e);
+            }
         }
         return UNLIMITED;
     }

@@ -2,6 +2,7 @@ package io.queztl.base.process;
 
 import io.queztl.base.files.DemoNode;
 import io.queztl.base.files.Home;
+import io.queztl.linux.Log;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -75,6 +76,9 @@ public final class HelperJvm {
                                 MAIN));
         command.add(Long.toString(ProcessHandle.current().pid()));
         command.addAll(variables(home.environment(), FOLDER_VARIABLES));
+        if (Log.isDebug()) {
+            command.add(ProcessLog.DEBUG + "=1");
+        }
         return command;
     }
 

@@ -1,6 +1,7 @@
 package io.queztl.base.process;
 
 import io.queztl.base.files.Home;
+import io.queztl.linux.Log;
 import java.io.File;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -37,6 +38,9 @@ public final class HostProgram {
         if (!builder.environment().equals(home.environment())) {
             builder.environment().clear();
             builder.environment().putAll(home.environment());
+        }
+        if (Log.isDebug()) {
+            builder.environment().put(ProcessLog.DEBUG, "1");
         }
         return builder;
     }

@@ -3,6 +3,7 @@ package io.queztl.base.process;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.linux.AccessRules;
 import io.queztl.linux.ArgumentFilter;
@@ -122,6 +123,7 @@ public final class Privileges {
                     && rules instanceof AccessRules all) {
                 needs.accept(all);
                 boolean anyAttributes = writesShares && !isStrict();
+                FileTrees.expectRefusals();
                 int free = started.confine(all, ConfinementMode.landlockAbi(), anyAttributes);
                 if (free == 0) {
                     level =

@@ -2,7 +2,6 @@ package io.queztl.base.process;
 
 import java.io.IOException;
 import java.time.Duration;
-import java.util.function.Consumer;
 
 /**
  * A background loop of a long-lived process. A step that fails is reported and tried again, so one
@@ -26,7 +25,7 @@ public final class ServiceLoop {
      * @param what the subject of a message, such as "restarting VMs"
      * @param log receives a message for each failure, unless it repeats the previous one
      */
-    public static void run(String what, Consumer<String> log, Step step) {
+    public static void run(String what, NodeLog log, Step step) {
         String reported = "";
         try {
             while (!Thread.currentThread().isInterrupted()) {
@@ -39,7 +38,7 @@ public final class ServiceLoop {
                     // The name of a temporary file has another number in each attempt.
                     String failure = e.toString().replaceAll("\\d{6,}", "");
                     if (!failure.equals(reported) && !Thread.currentThread().isInterrupted()) {
-                        log.accept("%s failed and is tried again: %s".formatted(what, e));
+                        log.warn("%s failed and is tried again: %s".formatted(what, e));
                     }
                     reported = failure;
                     Thread.sleep(AFTER_FAILURE);
@@ -50,13 +49,8 @@ public final class ServiceLoop {
         }
     }
 
-    /** Repeats a step, and reports failures to {@link System#getLogger}. */
+    /** Repeats a step, and reports failures to the log of this process. */
     public static void run(String what, Step step) {
-        run(
-                what,
-                line ->
-                        System.getLogger(ServiceLoop.class.getName())
-                                .log(System.Logger.Level.WARNING, line),
-                step);
+        run(what, NodeLog.of(ServiceLoop.class), step);
     }
 }

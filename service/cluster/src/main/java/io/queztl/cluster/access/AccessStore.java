@@ -12,6 +12,7 @@ import io.queztl.cluster.member.ClusterPart;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.TokenChange;
 import io.queztl.cluster.view.Survey;
+import io.queztl.linux.Log;
 import io.queztl.store.access.AuditLog;
 import io.queztl.store.access.RecordFolder;
 import java.io.IOException;
@@ -35,7 +36,6 @@ import org.jspecify.annotations.Nullable;
  * the cluster's state. Looking one up needs no quorum. Thread-safe.
  */
 public final class AccessStore implements AccessService {
-    private static final System.Logger LOG = System.getLogger(AccessStore.class.getName());
     private static final int SECRET_BYTES = 32;
     private static final Duration MAX_VALIDITY = Duration.ofDays(36_500);
     private static final Duration CATCH_UP = Duration.ofSeconds(2);
@@ -59,7 +59,7 @@ public final class AccessStore implements AccessService {
                     own.put(hash, token);
                 }
             } catch (CommandException e) {
-                LOG.log(System.Logger.Level.WARNING, e.getMessage());
+                Log.warn(AccessStore.class, String.valueOf(e.getMessage()));
             }
         }
     }

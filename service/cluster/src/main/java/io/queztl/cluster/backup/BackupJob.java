@@ -4,6 +4,7 @@ import io.queztl.api.backup.BackupPlace;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
+import io.queztl.linux.ForeignErrors;
 import io.queztl.linux.Reasons;
 import io.queztl.store.backup.DamagedBackupException;
 import io.queztl.store.backup.Pulse;
@@ -86,9 +87,7 @@ final class BackupJob implements Pulse {
 
     private static String reason(IOException e) {
         String text = Reasons.withFile(e);
-        return text.endsWith("No space left on device")
-                ? text + "; free some space and try again"
-                : text;
+        return ForeignErrors.isFull(e) ? text + "; free some space and try again" : text;
     }
 
     /** Returns a receiver of clauses that passes them on as warnings. */

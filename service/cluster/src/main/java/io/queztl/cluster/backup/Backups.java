@@ -15,6 +15,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.Failpoints;
+import io.queztl.base.process.NodeLog;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.ClusterStore;
@@ -45,6 +46,8 @@ import org.jspecify.annotations.Nullable;
 
 /** A daemon's {@link BackupService}. A call for the VM of another member goes to that member. */
 public final class Backups implements BackupService, AutoCloseable {
+    private static final String WARNING = "warning: ";
+
     private static final String CLUSTER = "cluster";
     private static final int ATTEMPTS = 3;
 
@@ -52,7 +55,7 @@ public final class Backups implements BackupService, AutoCloseable {
     private final Home home;
     private final Node node;
     private final Supplier<@Nullable Membership> membership;
-    private final Consumer<String> log;
+    private final NodeLog log;
     private final Schedules schedules;
     private final Thread scheduler;
 
@@ -74,10 +77,7 @@ public final class Backups implements BackupService, AutoCloseable {
      * @param membership returns null while the node is in no cluster
      */
     public Backups(
-            LocalNode local,
-            Node node,
-            Supplier<@Nullable Membership> membership,
-            Consumer<String> log) {
+            LocalNode local, Node node, Supplier<@Nullable Membership> membership, NodeLog log) {
         this.local = local;
         this.node = node;
         this.membership = membership;
@@ -161,7 +161,7 @@ public final class Backups implements BackupService, AutoCloseable {
     }
 
     private void runSchedule(StoredVm vm, BackupSchedule schedule) throws InterruptedException {
-        Consumer<String> lines = line -> log.accept(line.replaceFirst("^queztl: ", ""));
+        Consumer<String> lines = this::logProgress;
         log.accept(
                 "took backup %s."
                         .formatted(take(vm, schedule.place(), Mode.EXISTING, false, lines).name()));
@@ -352,11 +352,25 @@ public final class Backups implements BackupService, AutoCloseable {
                         all.addAll(member().of(other.name()).schedules(false));
                     }
                 } catch (CommandException e) {
-                    Log.debug(Backups.class, "listing the schedules of another node", e);
+                    Log.warn(
+                            Backups.class,
+                            "cannot list the backup schedules of node '%s'".formatted(other.name()),
+                            e,
+                            "they are missing from the list; see 'queztl cluster status'");
                 }
             }
         }
         all.sort(Comparator.comparing(ScheduleInfo::vm));
         return all;
+    }
+
+    /** A scheduled backup has no client for the lines of its standard error. */
+    private void logProgress(String line) {
+        String text = line.replaceFirst("^queztl: ", "");
+        if (text.startsWith(WARNING)) {
+            log.warn(text.substring(WARNING.length()));
+        } else {
+            log.accept(text);
+        }
     }
 }

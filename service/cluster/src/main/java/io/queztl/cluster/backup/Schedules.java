@@ -3,9 +3,9 @@ package io.queztl.cluster.backup;
 import io.queztl.api.backup.BackupSchedule;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.DataFolder;
+import io.queztl.base.process.NodeLog;
 import io.queztl.base.process.ServiceLoop;
 import io.queztl.linux.DurableFiles;
-import io.queztl.linux.Log;
 import io.queztl.store.backup.StoredSchedule;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
@@ -18,7 +18,6 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Takes the scheduled backups of this node's VMs, one at a time. */
@@ -30,7 +29,7 @@ final class Schedules {
 
     private final VmStore vms;
     private final Task task;
-    private final Consumer<String> log;
+    private final NodeLog log;
     private final Semaphore wakeUps = new Semaphore(0);
 
     /** By the VM's id. It is in memory, since a full disk may keep a result from being stored. */
@@ -44,7 +43,7 @@ final class Schedules {
         void run(StoredVm vm, BackupSchedule schedule) throws InterruptedException;
     }
 
-    Schedules(VmStore vms, Task task, Consumer<String> log) {
+    Schedules(VmStore vms, Task task, NodeLog log) {
         this.vms = vms;
         this.task = task;
         this.log = log;
@@ -85,8 +84,12 @@ final class Schedules {
                         try {
                             runIfDue(vm);
                         } catch (IOException e) {
-                            Log.debug(
-                                    Schedules.class, "a schedule", e); // lists and metrics show it
+                            vm.warn(
+                                    Schedules.class,
+                                    "cannot read or record its backup schedule",
+                                    e,
+                                    "backups may be missed; set it again with 'queztl backup"
+                                            + " schedule'");
                         }
                     }
                     boolean _ = wakeUps.tryAcquire(SCAN_SECONDS, TimeUnit.SECONDS);
@@ -114,7 +117,7 @@ final class Schedules {
         } catch (RuntimeException e) {
             String problem =
                     e instanceof CommandException ? String.valueOf(e.getMessage()) : e.toString();
-            log.accept(problem);
+            log.warn(problem);
             record(vm, new StoredSchedule(schedule, stored.succeeded(), problem));
         }
     }

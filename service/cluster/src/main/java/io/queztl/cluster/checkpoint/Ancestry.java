@@ -5,7 +5,6 @@ import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.CheckpointHolders;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.VmRecord;
-import io.queztl.linux.Log;
 import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.Lineage;
 import io.queztl.store.vm.Place;
@@ -126,7 +125,12 @@ final class Ancestry {
                     tracker.stored();
                 } catch (IOException e) {
                     // The disk is failing, and the checkpoint may be all that remains.
-                    Log.debug(Ancestry.class, "storing a lineage", e);
+                    vm.warn(
+                            Ancestry.class,
+                            "cannot record the lineage of its checkpoints",
+                            e,
+                            "after the daemon's next start its folder may count as"
+                                    + " outdated; check the data folder's disk");
                 }
                 // A migration that has begun meanwhile may have copied the old file.
                 if (Objects.equals(migration, migration(vm))) {

@@ -116,7 +116,7 @@ public final class CheckpointPart implements ClusterPart {
                 }
             } catch (IOException e) {
                 cluster.log()
-                        .accept(
+                        .warn(
                                 "cannot verify the checkpoint of VM %.12s: %s"
                                         .formatted(vm, Reasons.withFile(e)));
             }

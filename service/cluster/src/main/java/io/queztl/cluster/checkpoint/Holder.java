@@ -156,7 +156,7 @@ final class Holder implements CheckpointPeer {
             }
             try {
                 holdings.contents(vm, held);
-                cluster.log().accept(folders.setAside(vm, held, copy).notice());
+                cluster.log().warn(folders.setAside(vm, held, copy).notice());
                 preserved.put(vm, held.sequence());
             } catch (IOException e) {
                 if (copy.damage() == null) {
@@ -242,7 +242,7 @@ final class Holder implements CheckpointPeer {
             }
             failures.add("node '%s': %s".formatted(node, failure));
             cluster.log()
-                    .accept(
+                    .warn(
                             "cannot use a checkpoint of VM '%s' from %s"
                                     .formatted(vm.name(), failures.getLast()));
         }

@@ -6,7 +6,6 @@ import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.Member;
 import io.queztl.cluster.state.Setting;
 import io.queztl.cluster.state.VmRecord;
-import io.queztl.linux.Log;
 import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.CheckpointStatus;
 import io.queztl.store.vm.Place;
@@ -218,16 +217,18 @@ final class Protection implements Feed.Listener, AutoCloseable {
         if (status.problem() != null
                 && (published == null || !status.problem().equals(published.problem()))) {
             cluster.log()
-                    .accept(
-                            "the checkpoint of VM '%s': %s"
-                                    .formatted(vm.title(), status.problem()));
+                    .warn("the checkpoint of VM '%s': %s".formatted(vm.title(), status.problem()));
         }
         published = status;
         try {
             status.write(vm);
         } catch (IOException e) {
             // The VM is being deleted, or the disk is full. The old status only looks older.
-            Log.debug(Protection.class, "the status of a checkpoint", e);
+            vm.warn(
+                    Protection.class,
+                    "cannot record the status of its checkpoint",
+                    e,
+                    "the checkpoint looks older than it is; check the data folder's" + " disk");
         }
     }
 

@@ -59,7 +59,11 @@ final class Clearances {
                 writtenNanos = System.nanoTime();
             }
         } catch (IOException e) {
-            Log.debug(Clearances.class, "writing the clearance", e);
+            Log.warn(
+                    Clearances.class,
+                    "cannot write this node's clearance",
+                    e,
+                    "VMs may wait for it, or start by an older one; check the" + " runtime folder");
         }
     }
 }

@@ -177,6 +177,11 @@ final class FailoverLeader implements LeaseService {
                 busy,
                 vm.id(),
                 task,
-                e -> Log.debug(FailoverLeader.class, "ending a migration", e));
+                e ->
+                        Log.warn(
+                                FailoverLeader.class,
+                                "cannot end the migration of VM '%s'".formatted(vm.name()),
+                                e,
+                                "its failover waits for the next attempt"));
     }
 }

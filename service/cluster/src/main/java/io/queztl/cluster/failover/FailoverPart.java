@@ -105,7 +105,7 @@ public final class FailoverPart implements ClusterPart {
         try {
             if (MemberFile.exists(cluster.home()) && hasRunningVms() && !renewer.takeGrace()) {
                 cluster.log()
-                        .accept(
+                        .warn(
                                 "the cluster has granted no grace, so VMs with --ha pause in a few seconds, and fail over unless the daemon is back by then.");
             }
         } catch (InterruptedException e) {

@@ -178,7 +178,11 @@ final class FolderKeeper {
         try {
             return store.folders();
         } catch (CommandException e) {
-            Log.debug(FolderKeeper.class, "listing the folders", e);
+            Log.warn(
+                    FolderKeeper.class,
+                    "cannot list the folders of this node's VMs",
+                    e,
+                    "each is examined by itself; check the data folder's disk");
             return List.of();
         }
     }
@@ -267,7 +271,7 @@ final class FolderKeeper {
             throw new IOException(text + "; the VM waits until all nodes are upgraded.");
         }
         cluster.store().commit(change);
-        cluster.log().accept("VM '%s': %s.".formatted(vm.name(), text));
+        cluster.log().warn("VM '%s': %s.".formatted(vm.name(), text));
     }
 
     private void start(StoredVm vm) throws IOException, InterruptedException {
@@ -294,7 +298,7 @@ final class FolderKeeper {
         if (quorum && !closed && !message.equals(failures.put(vm, message))) {
             VmRecord record = cluster.store().current().vms().get(vm);
             cluster.log()
-                    .accept(
+                    .warn(
                             "failover of VM '%s': %s"
                                     .formatted(
                                             record == null ? stored(vm).title() : record.name(),

@@ -125,7 +125,7 @@ final class LeaseRenewer {
         } catch (IOException | CommandException e) {
             if (!failing) {
                 cluster.log()
-                        .accept(
+                        .warn(
                                 "cannot write the lease to the runtime folder, so VMs with --ha pause: "
                                         + e.getMessage());
             }

@@ -149,6 +149,6 @@ final class Takeover {
     /** Ends the process of an outdated folder, and keeps that folder aside. */
     void setAside(StoredVm vm, String reason) throws IOException, InterruptedException {
         VmLock.killHolder(vm);
-        cluster.log().accept(AsideStore.of(cluster.home()).put(vm, reason, List.of()).notice());
+        cluster.log().warn(AsideStore.of(cluster.home()).put(vm, reason, List.of()).notice());
     }
 }

@@ -39,6 +39,8 @@ final class GroupPlanner {
     private static final long AVOID_MILLIS = 600_000;
 
     private static final int KEPT_EVENTS = 20;
+
+    /** Marks the kind of a problem in the cluster's state. It is stored; do not reword it. */
     private static final String NO_ROOM = "cannot place a member: ";
 
     /** The cluster around the group, at the time of one pass. */

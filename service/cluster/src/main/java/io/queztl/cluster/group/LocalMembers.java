@@ -157,7 +157,15 @@ final class LocalMembers {
             try {
                 task.run();
             } catch (IOException | CommandException e) {
-                Log.debug(LocalMembers.class, "a step of a group's VM, which is repeated", e);
+                if (CommandException.isLasting(e)) {
+                    Log.warn(
+                            LocalMembers.class,
+                            "cannot start, stop or delete VM %.12s of a group".formatted(id),
+                            e,
+                            "it is tried again; see 'queztl group ls'");
+                } else {
+                    Log.debug(LocalMembers.class, "a step of a group's VM, which is repeated", e);
+                }
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
             } finally {

@@ -2,11 +2,11 @@ package io.queztl.cluster.member;
 
 import io.queztl.api.rpc.RpcServer;
 import io.queztl.base.files.Home;
+import io.queztl.base.process.NodeLog;
 import io.queztl.cluster.peer.Peers;
 import io.queztl.cluster.state.ClusterStore;
 import io.queztl.node.LocalNode;
 import java.time.Duration;
-import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -28,7 +28,7 @@ public record Cluster(
         RpcServer peerServer,
         Function<String, @Nullable NodeHealth> health,
         double timeScale,
-        Consumer<String> log,
+        NodeLog log,
         VmShares shares) {
     /** Returns the folders and settings of this node. */
     public Home home() {

@@ -2,6 +2,8 @@ package io.queztl.cluster.member;
 
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
+import io.queztl.base.process.NodeLog;
+import io.queztl.linux.ForeignErrors;
 import io.queztl.linux.Log;
 import io.queztl.linux.Reasons;
 import io.queztl.store.cluster.MemberFile;
@@ -13,7 +15,6 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.List;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,12 +32,12 @@ final class DiskProbe {
 
     private final Path member;
     private final List<Path> folders;
-    private final Consumer<String> log;
+    private final NodeLog log;
     private volatile @Nullable String problem;
     private int rounds;
     private int failures;
 
-    DiskProbe(Home home, Consumer<String> log) {
+    DiskProbe(Home home, NodeLog log) {
         member = MemberFile.path(home);
         folders = List.of(MemberFile.folder(home), DataFolder.of(home).resolve("vms"));
         this.log = log;
@@ -59,7 +60,7 @@ final class DiskProbe {
         failures = found == null ? 0 : failures + 1;
         if (failures == FAILURES) {
             problem = found;
-            log.accept(
+            log.warn(
                     "this node's data disk has failed: %s; it takes no VMs, and gives up those with --ha."
                             .formatted(found));
         } else if (found == null && problem != null) {
@@ -86,22 +87,20 @@ final class DiskProbe {
             } catch (NoSuchFileException e) {
                 Log.debug(DiskProbe.class, "probing a folder that is not there", e);
             } catch (IOException e) {
-                String reason = Reasons.of(e);
+
                 // A process that is out of descriptors can open nothing.
-                if (!isFull(folder, reason) && opens(Path.of("/dev/null"))) {
-                    return "cannot write in %s: %s".formatted(folder, reason);
+                if (!isFull(folder, e) && opens(Path.of("/dev/null"))) {
+                    return "cannot write in %s: %s".formatted(folder, Reasons.of(e));
                 }
             }
         }
         return null;
     }
 
-    private static boolean isFull(Path folder, String reason) {
+    private static boolean isFull(Path folder, IOException e) {
         long free = folder.toFile().getUsableSpace();
-        return reason.matches("(?i).*(no space|quota).*")
-                || !reason.matches("(?i).*(read-only|input/output).*")
-                        && free < FULL_BYTES
-                        && Files.isWritable(folder);
+        return ForeignErrors.isFull(e)
+                || !ForeignErrors.isDiskFault(e) && free < FULL_BYTES && Files.isWritable(folder);
     }
 
     private static boolean opens(Path file) {

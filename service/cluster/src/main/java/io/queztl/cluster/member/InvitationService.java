@@ -46,7 +46,7 @@ final class InvitationService implements Invitations {
             service.leave(name, true);
             member.node()
                     .log()
-                    .accept(
+                    .warn(
                             "node '%s' has returned without its files, and joins as a new member; VMs lost with it: %s."
                                     .formatted(
                                             name,

@@ -24,7 +24,7 @@ public final class LendingSocket implements AutoCloseable {
         try {
             listener = LocalListener.open(socket, server);
         } catch (IOException e) {
-            cluster.log().accept("cannot listen on %s: %s".formatted(socket, e.getMessage()));
+            cluster.log().warn("cannot listen on %s: %s".formatted(socket, e.getMessage()));
         }
     }
 
@@ -35,7 +35,7 @@ public final class LendingSocket implements AutoCloseable {
                 listener.close();
             }
         } catch (IOException e) {
-            cluster.log().accept("cannot remove the socket for loans: " + e.getMessage());
+            cluster.log().warn("cannot remove the socket for loans: " + e.getMessage());
         }
     }
 }

@@ -9,6 +9,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
+import io.queztl.base.process.NodeLog;
 import io.queztl.base.process.ServiceLoop;
 import io.queztl.cluster.replica.LedgerFormat;
 import io.queztl.cluster.scheduler.Explanations;
@@ -43,7 +44,7 @@ public final class MemberService implements ClusterService, AutoCloseable {
     private final Home home;
     private final int stateVersion;
     private final Function<Cluster, List<ClusterPart>> parts;
-    private final Consumer<String> log;
+    private final NodeLog log;
 
     /** Held while the node becomes a member, or ceases to be one. */
     private final ReentrantLock lock = new ReentrantLock();
@@ -61,7 +62,7 @@ public final class MemberService implements ClusterService, AutoCloseable {
             LocalNode local,
             int stateVersion,
             Function<Cluster, List<ClusterPart>> parts,
-            Consumer<String> log) {
+            NodeLog log) {
         this.local = local;
         this.home = local.home();
         this.stateVersion = stateVersion;
@@ -95,7 +96,7 @@ public final class MemberService implements ClusterService, AutoCloseable {
         try {
             locked(this::openIfMember);
         } catch (CommandException e) {
-            log.accept(String.valueOf(e.getMessage()));
+            log.warn(String.valueOf(e.getMessage()));
             Thread.ofPlatform()
                     .daemon()
                     .name("queztl-cluster")
@@ -300,7 +301,7 @@ public final class MemberService implements ClusterService, AutoCloseable {
         try {
             forget(member, "this node is no longer in its cluster; its VMs are local VMs now.");
         } catch (CommandException e) {
-            log.accept(String.valueOf(e.getMessage()));
+            log.warn(String.valueOf(e.getMessage()));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
@@ -317,7 +318,7 @@ public final class MemberService implements ClusterService, AutoCloseable {
             MemberFile.delete(home);
             membership = null;
             try (member) {
-                log.accept(message);
+                log.warn(message);
             } finally {
                 new NodeSetup(home, format()).deleteAll();
             }

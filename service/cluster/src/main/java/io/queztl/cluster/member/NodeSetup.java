@@ -20,7 +20,6 @@ import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.Member;
 import io.queztl.cluster.state.MemberChange;
 import io.queztl.linux.DurableFiles;
-import io.queztl.linux.Log;
 import io.queztl.store.cluster.Clearance;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.Removals;
@@ -226,7 +225,11 @@ final class NodeSetup {
                     vm.newcomer(true);
                 }
             } catch (CommandException e) {
-                Log.debug(NodeSetup.class, "reading a damaged VM, which does not start", e);
+                vm.warn(
+                        NodeSetup.class,
+                        "cannot introduce it to the cluster",
+                        e,
+                        "it does not start; repair or remove it");
             }
         }
     }

@@ -6,6 +6,7 @@ import io.queztl.api.rpc.RpcServer;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
+import io.queztl.base.process.NodeLog;
 import io.queztl.base.process.ServiceLoop;
 import io.queztl.base.tls.Identity;
 import io.queztl.base.tls.MutualTls;
@@ -31,7 +32,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -61,11 +61,7 @@ final class RunningMember implements AutoCloseable {
 
     /** Reads the node's files, and starts nothing yet. */
     RunningMember(
-            LocalNode local,
-            MemberFile file,
-            LedgerFormat format,
-            double timeScale,
-            Consumer<String> log)
+            LocalNode local, MemberFile file, LedgerFormat format, double timeScale, NodeLog log)
             throws IOException {
         Home home = local.home();
         Path folder = MemberFile.folder(home);

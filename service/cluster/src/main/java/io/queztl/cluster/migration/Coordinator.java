@@ -383,8 +383,7 @@ final class Coordinator {
                 Thread.sleep(POLL_MILLIS);
             }
         } catch (IOException | CommandException e) {
-            Log.debug(
-                    Coordinator.class, "the end of a migration; the reconciler repeats it", e);
+            Log.debug(Coordinator.class, "the end of a migration; the reconciler repeats it", e);
         }
     }
 

@@ -163,7 +163,7 @@ final class Departures implements MigrationSource {
                                                 .formatted(vm.title(), result.target()));
                         return result;
                     } catch (CommandException e) {
-                        cluster.log().accept(String.valueOf(e.getMessage()));
+                        cluster.log().warn(String.valueOf(e.getMessage()));
                         throw e;
                     } finally {
                         running.remove(vm.id());
@@ -284,7 +284,11 @@ final class Departures implements MigrationSource {
                     .mapToInt(Anchors.Entry::connections)
                     .sum();
         } catch (IOException e) {
-            Log.debug(Departures.class, "counting relayed connections", e);
+            Log.warn(
+                    Departures.class,
+                    "cannot count the connections that this node relays",
+                    e,
+                    "switching it off may reset some; check the runtime folder");
             return 0;
         }
     }

@@ -2,6 +2,8 @@ package io.queztl.cluster.migration;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.ErrorDetail;
+import io.queztl.linux.ForeignErrors;
 import java.nio.file.NoSuchFileException;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -29,12 +31,14 @@ final class MigrationErrors {
 
     static CommandException cancelled(String vm) {
         return new CommandException(
-                ErrorCode.CONFLICT, "the migration of VM '%s' was cancelled.".formatted(vm));
+                        ErrorCode.CONFLICT, "the migration of VM '%s' was cancelled.".formatted(vm))
+                .with(ErrorDetail.MIGRATION_CANCELLED);
     }
 
     /** Recognizes {@link #cancelled}, also from another node. */
     static boolean isCancellation(CommandException e, String vm) {
-        return Objects.equals(e.getMessage(), cancelled(vm).getMessage());
+        return e.detail() == ErrorDetail.MIGRATION_CANCELLED
+                || ForeignErrors.isEarlierCancellation(e, vm);
     }
 
     static CommandException undecided(String vm, Migration migration, Exception cause) {

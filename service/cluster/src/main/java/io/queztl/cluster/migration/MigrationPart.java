@@ -75,7 +75,7 @@ public final class MigrationPart implements ClusterPart {
             failures.stream()
                     .filter(failure -> !logged.contains(failure))
                     .forEach(failure ->
-                            cluster.log().accept("a migration cannot end yet: " + failure));
+                            cluster.log().warn("a migration cannot end yet: " + failure));
             logged = failures;
             settledIndex = done ? state.index() : -1;
             checked = now;

@@ -97,7 +97,7 @@ public final class RebalancePart implements ClusterPart {
                     move.target(),
                     new VmRecord.Reason(move.reason(), true));
         } catch (IOException | CommandException e) {
-            cluster.log().accept("rebalancing: " + e.getMessage());
+            cluster.log().warn("rebalancing: " + e.getMessage());
         }
     }
 

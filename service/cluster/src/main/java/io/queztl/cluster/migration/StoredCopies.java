@@ -143,7 +143,7 @@ final class StoredCopies implements VmCopies {
                                 vm,
                                 "the VM belongs to another node, since its migration was cancelled by force",
                                 belongings == null ? List.of() : belongings.volumes());
-        cluster.log().accept(copy.notice());
+        cluster.log().warn(copy.notice());
     }
 
     private void delete(Belongings belongings) throws IOException {
@@ -154,7 +154,7 @@ final class StoredCopies implements VmCopies {
                     volumes.remove(name);
                 }
             } catch (CommandException e) {
-                cluster.log().accept("a migrated volume is not deleted: " + e.getMessage());
+                cluster.log().warn("a migrated volume is not deleted: " + e.getMessage());
             }
         }
         if (belongings.persistentDisk() instanceof String name) {

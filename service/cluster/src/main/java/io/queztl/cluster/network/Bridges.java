@@ -4,6 +4,7 @@ import io.queztl.api.resource.NetworkInfo;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
+import io.queztl.base.process.NodeLog;
 import io.queztl.store.network.NetworkPlan;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -12,7 +13,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,7 +31,7 @@ final class Bridges {
     private static final long RECHECK_NANOS = 30_000_000_000L;
 
     private final IpRoute ip;
-    private final Consumer<String> log;
+    private final NodeLog log;
 
     /** Why a network has no bridge, by its id. */
     private final Map<String, String> failures = new HashMap<>();
@@ -39,7 +39,7 @@ final class Bridges {
     private @Nullable NetworkPlan applied;
     private long appliedAt;
 
-    Bridges(Home home, Consumer<String> log) {
+    Bridges(Home home, NodeLog log) {
         ip = new IpRoute(home);
         this.log = log;
     }
@@ -102,7 +102,7 @@ final class Bridges {
                 removeOthers(plan, wanted);
             }
         } catch (IOException e) {
-            log.accept("cannot delete the bridge of a removed network: " + e.getMessage());
+            log.warn("cannot delete the bridge of a removed network: " + e.getMessage());
         }
         for (NetworkInfo network : wanted) {
             try {
@@ -113,7 +113,7 @@ final class Bridges {
                         "node '%s' cannot set up bridge '%s': %s."
                                 .formatted(plan.self(), network.bridge(), e.getMessage());
                 if (!failure.equals(failures.put(network.id(), failure))) {
-                    log.accept(failure);
+                    log.warn(failure);
                 }
             }
         }

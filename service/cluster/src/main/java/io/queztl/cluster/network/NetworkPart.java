@@ -89,7 +89,7 @@ public final class NetworkPart implements ClusterPart {
                 NetworkStore.of(cluster.home()).plan();
             }
         } catch (IOException | CommandException e) {
-            cluster.log().accept("cannot leave the cluster's networks: " + e.getMessage());
+            cluster.log().warn("cannot leave the cluster's networks: " + e.getMessage());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -123,7 +123,7 @@ public final class NetworkPromotion {
                                     vm.id(), List.of(address), List.of()));
         } catch (CommandException e) {
             cluster.log()
-                    .accept(
+                    .warn(
                             "the address of VM '%s' is not reserved: %s"
                                     .formatted(vm.title(), e.getMessage()));
         }

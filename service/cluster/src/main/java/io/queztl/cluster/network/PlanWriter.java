@@ -76,7 +76,7 @@ final class PlanWriter {
             plan = NetworkPlan.read(cluster.home());
         } catch (IOException e) {
             cluster.log()
-                    .accept(
+                    .warn(
                             "replacing the damaged copy of the cluster's networks: "
                                     + e.getMessage());
             Files.deleteIfExists(NetworkPlan.file(cluster.home()));

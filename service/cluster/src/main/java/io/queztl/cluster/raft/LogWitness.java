@@ -4,6 +4,7 @@ import io.queztl.linux.DurableFiles;
 import io.queztl.linux.Log;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.FileTime;
@@ -26,8 +27,19 @@ final class LogWitness {
             position = Long.parseLong(words[0]);
             foreign = words.length < 2 || !words[1].equals(identity(file));
         } catch (IOException | NumberFormatException e) {
-            Log.debug(
-                    LogWitness.class, "reading the mark, which an older Queztl did not write", e);
+            if (!(e instanceof NoSuchFileException)) {
+                Log.warn(
+                        LogWitness.class,
+                        "cannot read the mark of this voter's log",
+                        e,
+                        "a log that has gone back in time is noticed later; check the"
+                                + " data folder's disk");
+            } else {
+                Log.debug(
+                        LogWitness.class,
+                        "reading the mark, which an older Queztl did not write",
+                        e);
+            }
         }
         copied = foreign;
     }

@@ -1,13 +1,13 @@
 package io.queztl.cluster.raft;
 
 import io.queztl.api.cluster.NodeAddress;
+import io.queztl.base.process.NodeLog;
 import io.queztl.base.tls.MutualTls;
 import io.queztl.cluster.peer.Peers;
 import io.queztl.cluster.replica.LedgerFile;
 import io.queztl.cluster.replica.Replica;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.function.Consumer;
 
 /**
  * What this package needs of a member.
@@ -29,7 +29,7 @@ public record RaftNode(
         Peers peers,
         Liveness liveness,
         double timeScale,
-        Consumer<String> log) {
+        NodeLog log) {
     /** Returns a time limit, stretched by the time scale. */
     public Duration scaled(long millis) {
         return Duration.ofMillis(Math.round(millis * timeScale));

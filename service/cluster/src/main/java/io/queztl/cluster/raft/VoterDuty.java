@@ -91,7 +91,11 @@ final class VoterDuty {
             try {
                 mark.write(running.position());
             } catch (IOException e) {
-                Log.debug(VoterDuty.class, "marking the log, which is tried again", e);
+                Log.warn(
+                        VoterDuty.class,
+                        "cannot write the mark of this voter's log",
+                        e,
+                        "it is tried again; check the data folder's disk");
             }
         }
         boolean leads = running != null && running.leaderTerm() > 0;
@@ -205,7 +209,7 @@ final class VoterDuty {
         }
         if (allAnswer(ledger.state()) && ledger.position() >= newestPosition()) {
             node.log()
-                    .accept(
+                    .warn(
                             "the voters' logs have gone back in time; the cluster continues from the newest state of its members.");
             found(ledger);
         } else {
@@ -226,7 +230,7 @@ final class VoterDuty {
 
     private void complain(String message) {
         if (!message.equals(failure)) {
-            node.log().accept(message);
+            node.log().warn(message);
         }
         failure = message;
     }

@@ -139,7 +139,7 @@ public final class ImageCollector implements ClusterPart {
             if (!missing || !repeated) {
                 failures.put(location, new Failure(System.nanoTime(), reason));
                 if (!missing && !repeated) {
-                    cluster.log().accept("an unused disk is deleted later: " + reason);
+                    cluster.log().warn("an unused disk is deleted later: " + reason);
                 }
                 return;
             }

@@ -134,7 +134,11 @@ final class ClusterNames {
         try {
             owner(cluster, vm.node()).update(vm.id(), VmUpdate.NONE.withName(vm.name()));
         } catch (CommandException | IOException e) {
-            Log.debug(ClusterNames.class, "the return of a name", e);
+            Log.warn(
+                    ClusterNames.class,
+                    "cannot give VM '%s' its name back".formatted(vm.name()),
+                    e,
+                    "find it with 'queztl ps -a', and use 'queztl rename'");
         }
     }
 }

@@ -23,7 +23,11 @@ public final class Reasons {
                 store.commit(change);
             }
         } catch (CommandException e) {
-            Log.debug(Reasons.class, "recording why a VM is on its node", e);
+            Log.warn(
+                    Reasons.class,
+                    "cannot record why VM %.12s is on its node".formatted(vm),
+                    e,
+                    "rebalancing leaves it where it is");
         }
     }
 }

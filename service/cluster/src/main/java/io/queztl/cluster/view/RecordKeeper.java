@@ -122,7 +122,7 @@ final class RecordKeeper {
             }
             String line = "cannot record VM '%s' in the cluster: %s".formatted(vm, e.getMessage());
             if (reported.add(line)) {
-                cluster.log().accept(line);
+                cluster.log().warn(line);
             }
         }
     }

@@ -13,6 +13,7 @@ import io.queztl.linux.Log;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.VmFile;
 import java.io.IOException;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
@@ -53,7 +54,15 @@ final class VolumeDirectory implements ClusterPart {
         try {
             known = VmFile.read(file, Known.class).nodes();
         } catch (IOException e) {
-            Log.debug(VolumeDirectory.class, "reading the other members' volumes", e);
+            if (!(e instanceof NoSuchFileException)) {
+                Log.warn(
+                        VolumeDirectory.class,
+                        "cannot read the list of the other members' volumes",
+                        e,
+                        "those of silent members are unknown until they answer");
+            } else {
+                Log.debug(VolumeDirectory.class, "reading the other members' volumes", e);
+            }
         }
     }
 
@@ -94,7 +103,12 @@ final class VolumeDirectory implements ClusterPart {
         try {
             VmFile.write(file, new Known(next));
         } catch (IOException e) {
-            Log.debug(VolumeDirectory.class, "recording the other members' volumes", e);
+            Log.warn(
+                    VolumeDirectory.class,
+                    "cannot record the other members' volumes",
+                    e,
+                    "the next daemon knows only those of members that answer; check"
+                            + " the data folder's disk");
         }
     }
 

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.api.CheckpointInfo;
 import io.queztl.api.VmDefinition;
+import io.queztl.api.VmDetails;
 import io.queztl.api.spec.CloudInit;
 import io.queztl.api.spec.FirstBoot;
 import io.queztl.api.spec.Guest;
@@ -540,5 +541,26 @@ class CheckpointPartTest extends HoldersFixture {
             assertThatThrownBy(() -> b.receive(ID, "a", epoch(), bad, null))
                     .hasMessageContaining("invalid name or format");
         }
+    }
+
+    @Test
+    void lineageThatCannotBeStored_isAWarning_andCheckpointsContinue() throws Exception {
+        awaitProtection(a, "b", "c");
+        StoredVm vm = a.local.store().get(ID);
+        a.stop();
+        awaitNoFeeds();
+        Ancestry ancestry = new Ancestry(a.cluster());
+        ancestry.verify(vm);
+        long stored = Lineage.read(vm).number();
+        Files.delete(vm.folder().resolve(Lineage.FILE));
+        Files.createDirectories(vm.folder().resolve(Lineage.FILE).resolve("inside"));
+
+        assertThat(ancestry.advance(vm).number()).isEqualTo(stored + 1);
+
+        assertThat(a.local.store().journal().warnings(vm))
+                .singleElement()
+                .extracting(VmDetails.Warning::message)
+                .asString()
+                .contains("VM 'shop': cannot record the lineage", "may count as outdated");
     }
 }

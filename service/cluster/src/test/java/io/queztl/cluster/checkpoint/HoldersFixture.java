@@ -54,6 +54,7 @@ abstract class HoldersFixture {
         final String name;
         final Home home;
         final LocalNode local;
+        private @Nullable Cluster cluster;
         private @Nullable CheckpointPart part;
         private volatile @Nullable LocalListener listener;
 
@@ -83,18 +84,10 @@ abstract class HoldersFixture {
             NodeHealth alive = new NodeHealth("test", 1, 0, 0, 0, 0);
             Function<String, @Nullable NodeHealth> health =
                     node -> requireNonNull(daemons.get(node)).listener == null ? null : alive;
-            part =
-                    new CheckpointPart(
-                            new Cluster(
-                                    name,
-                                    local,
-                                    store,
-                                    this,
-                                    server,
-                                    health,
-                                    1,
-                                    log::add,
-                                    new VmShares()));
+            cluster =
+                    new Cluster(
+                            name, local, store, this, server, health, 1, log::add, new VmShares());
+            part = new CheckpointPart(cluster);
             listener = LocalListener.open(home, server);
         }
 
@@ -104,6 +97,10 @@ abstract class HoldersFixture {
                 part = null;
                 listener = null;
             }
+        }
+
+        Cluster cluster() {
+            return requireNonNull(cluster);
         }
 
         CheckpointRecovery recovery() {

@@ -135,7 +135,12 @@ public final class CacheDisks {
                 }
             } catch (IOException | CommandException e) {
                 // The next step begins with an empty cache.
-                Log.debug(CacheDisks.class, "storing a cache mount", e);
+                Log.warn(
+                        CacheDisks.class,
+                        "cannot store a cache mount",
+                        e,
+                        "the next build step gets an empty one; check the free space"
+                                + " with 'queztl df'");
             } finally {
                 synchronized (LEASED) {
                     reserved.forEach(LEASED::remove);

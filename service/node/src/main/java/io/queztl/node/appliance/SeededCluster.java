@@ -3,6 +3,7 @@ package io.queztl.node.appliance;
 import io.queztl.api.access.TokenInfo;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.base.files.Home;
+import io.queztl.base.process.NodeLog;
 import io.queztl.linux.DurableFiles;
 import io.queztl.node.LocalNode;
 import io.queztl.node.serve.Enrolment;
@@ -16,7 +17,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Makes an appliance a member of its seed's cluster, once: a node that has left it stays out. */
@@ -24,7 +24,7 @@ public final class SeededCluster implements Closeable {
     private final Home home;
     private final Seed seed;
     private final Path marks;
-    private final Consumer<String> log;
+    private final NodeLog log;
     private @Nullable Enrolment enrolment;
 
     /**
@@ -32,7 +32,7 @@ public final class SeededCluster implements Closeable {
      *
      * @param marks the folder that records which settings have been applied
      */
-    public SeededCluster(Home home, Seed seed, Path marks, Consumer<String> log) {
+    public SeededCluster(Home home, Seed seed, Path marks, NodeLog log) {
         this.home = home;
         this.seed = seed;
         this.marks = marks;

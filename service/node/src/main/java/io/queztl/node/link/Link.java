@@ -2,6 +2,7 @@ package io.queztl.node.link;
 
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.base.files.FileTrees;
+import io.queztl.base.process.NodeLog;
 import io.queztl.base.tls.Identity;
 import io.queztl.devices.net.NamedNetwork;
 import io.queztl.devices.net.Uplink;
@@ -18,7 +19,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -55,7 +55,7 @@ final class Link implements AutoCloseable {
     private double timeScale = 1;
     private long lastOpened;
 
-    Link(Identity key, NetworkFolders folders, Consumer<String> log) {
+    Link(Identity key, NetworkFolders folders, NodeLog log) {
         this.folders = folders;
         problems = new ProblemLog(log);
         nodes = new NodeConnections(key, new Events(), problems);

@@ -2,12 +2,18 @@ package io.queztl.node.link;
 
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
+import io.queztl.store.vm.VmStore;
 import java.nio.file.Path;
 
 /** The files in the runtime folder by which a daemon and its link watch each other. */
 record LinkFiles(Path folder) {
     static LinkFiles of(Home home) {
         return new LinkFiles(RuntimeFolder.of(home).path());
+    }
+
+    /** The link's standard error, which is in the data folder. */
+    static Path log(Home home) {
+        return VmStore.of(home).logFile("link.log");
     }
 
     /** Locked while a link runs. */

@@ -5,18 +5,21 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
 import io.queztl.base.process.NameCache;
+import io.queztl.base.process.NodeLog;
 import io.queztl.base.process.OpenJars;
+import io.queztl.base.process.ProcessLog;
 import io.queztl.base.tls.Identity;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Log;
 import io.queztl.linux.Terminal;
 import io.queztl.node.DaemonClient;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.network.NetworkFolders;
 import io.queztl.store.network.NetworkPlan;
+import io.queztl.store.vm.VmStore;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
-import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -35,9 +38,11 @@ public final class LinkMain {
     /** A daemon is checked this often, and restarted if it is dead twice in a row. */
     private static final int DAEMON_MILLIS = 2_000;
 
+    private static final NodeLog LOG = NodeLog.of(LinkMain.class);
+
     private final Home home;
     private final LinkFiles files;
-    private final ProblemLog problems = new ProblemLog(LinkMain::log);
+    private final ProblemLog problems = new ProblemLog(LOG);
     private volatile double timeScale = 1;
 
     private LinkMain(Home home) {
@@ -50,23 +55,23 @@ public final class LinkMain {
         // A link without one of its threads would drop traffic in silence; the daemon starts
         // another.
         Thread.setDefaultUncaughtExceptionHandler((thread, e) -> {
-            e.printStackTrace();
+            Log.error(LinkMain.class, "the link has met a bug; please report it.", e);
             Runtime.getRuntime().halt(ErrorCode.INTERNAL.exitStatus());
         });
         Terminal.leaveSession();
         NameCache.shorten();
         OpenJars.holdSoon();
+        Home home = new Home(System.getenv());
+        ProcessLog.readLevel(home);
+        ProcessLog.ofService(LinkFiles.log(home));
+        Log.recordIn(VmStore.of(home).journal()::noteWarning);
         try {
-            new LinkMain(new Home(System.getenv())).run();
+            new LinkMain(home).run();
             System.exit(0);
         } catch (IOException | CommandException | InterruptedException e) {
-            log("the link has failed: " + e.getMessage());
+            Log.error(LinkMain.class, "the link has failed: " + e.getMessage(), null);
             System.exit(ErrorCode.HOST_FAILURE.exitStatus());
         }
-    }
-
-    private static void log(String line) {
-        System.err.println(Instant.now() + " " + line);
     }
 
     private void run() throws IOException, InterruptedException {
@@ -80,10 +85,7 @@ public final class LinkMain {
             DurableFiles.writeUnsynced(files.pid(), ProcessHandle.current().pid() + "\n");
             Thread.ofPlatform().daemon().name("queztl-daemon-watch").start(this::watchDaemon);
             try (Link link =
-                    new Link(
-                            Identity.decode(member.key()),
-                            NetworkFolders.of(home),
-                            LinkMain::log)) {
+                    new Link(Identity.decode(member.key()), NetworkFolders.of(home), LOG)) {
                 follow(link, member);
             } finally {
                 Files.deleteIfExists(files.applied());
@@ -154,12 +156,12 @@ public final class LinkMain {
                 try {
                     dead = hasDaemonCrashed();
                     if (before && dead && MemberFile.exists(home)) {
-                        log("the daemon has crashed; starting it again");
+                        LOG.warn("the daemon has crashed; starting it again");
                         dead = false;
                         new DaemonClient(home).ensureRunning();
                     }
                 } catch (IOException | CommandException | NumberFormatException e) {
-                    log("cannot start the daemon: " + e.getMessage());
+                    LOG.warn("cannot start the daemon: " + e.getMessage());
                 }
             }
         } catch (InterruptedException e) {

@@ -114,7 +114,8 @@ public final class LinkProcess implements AutoCloseable {
     }
 
     private Path log() throws IOException {
-        return VmStore.of(home).logs().resolve("link.log");
+        VmStore.of(home).logs(); // creates the folder
+        return LinkFiles.log(home);
     }
 
     /** Leaves the link running, but keeps it from restarting this daemon. */

@@ -1,21 +1,21 @@
 package io.queztl.node.link;
 
+import io.queztl.base.process.NodeLog;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.Consumer;
 
 /** Logs the failures of what is retried, each only once while it lasts. Thread-safe. */
 final class ProblemLog {
-    private final Consumer<String> log;
+    private final NodeLog log;
     private final Map<String, String> current = new ConcurrentHashMap<>();
 
-    ProblemLog(Consumer<String> log) {
+    ProblemLog(NodeLog log) {
         this.log = log;
     }
 
     void report(String subject, String line) {
         if (!line.equals(current.put(subject, line))) {
-            log.accept(line);
+            log.warn(line);
         }
     }
 

@@ -14,6 +14,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
+import io.queztl.linux.ForeignErrors;
 import io.queztl.store.vm.IncomingLock;
 import io.queztl.store.vm.MigrationFiles;
 import io.queztl.store.vm.Place;
@@ -222,9 +223,7 @@ public final class MigrationEndpoint {
         try (ControlClient client = ControlClient.connect(RuntimeFolder.of(home), vm.title())) {
             return Operations.ask(client, operation);
         } catch (CommandException e) {
-            // Earlier versions word this refusal differently, but all of them quote the command.
-            if (!String.valueOf(e.getMessage())
-                    .contains("command '" + Operations.name(operation) + "'")) {
+            if (!ForeignErrors.isUnknownControlCommand(e, Operations.name(operation))) {
                 throw e;
             }
             throw new CommandException(

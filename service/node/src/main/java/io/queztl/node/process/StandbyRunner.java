@@ -65,7 +65,12 @@ public final class StandbyRunner implements AutoCloseable {
             }
         } catch (IOException e) {
             // The next VM gets a runner of its own, whose start reports why that fails.
-            Log.debug(StandbyRunner.class, "the start of a standby runner", e);
+            Log.warn(
+                    StandbyRunner.class,
+                    "cannot start a standby runner",
+                    e,
+                    "the next start or migration is slower; check the host's memory"
+                            + " and process limits");
         }
     }
 

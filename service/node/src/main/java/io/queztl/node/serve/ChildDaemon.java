@@ -4,6 +4,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
+import io.queztl.base.process.NodeLog;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.base.process.ServiceLoop;
 import io.queztl.node.DaemonClient;
@@ -12,7 +13,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,7 +30,7 @@ final class ChildDaemon implements AutoCloseable {
     private final Home home;
     private final DaemonClient client;
     private final List<String> arguments;
-    private final Consumer<String> log;
+    private final NodeLog log;
     private volatile long seen = System.nanoTime();
 
     // guarded by this
@@ -38,7 +38,7 @@ final class ChildDaemon implements AutoCloseable {
     private @Nullable LockFile keeper;
     private boolean closed;
 
-    ChildDaemon(Home home, List<String> arguments, Consumer<String> log) {
+    ChildDaemon(Home home, List<String> arguments, NodeLog log) {
         this.home = home;
         this.arguments = arguments;
         this.log = log;
@@ -83,7 +83,7 @@ final class ChildDaemon implements AutoCloseable {
             if (running) {
                 seen = System.nanoTime();
             } else if (!closed && (process == null || !process.isAlive())) {
-                log.accept("the daemon has ended; starting it again.");
+                log.warn("the daemon has ended; starting it again.");
                 launch();
             }
             return !closed;

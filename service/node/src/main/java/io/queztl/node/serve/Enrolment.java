@@ -3,6 +3,7 @@ package io.queztl.node.serve;
 import io.queztl.api.cluster.Invitations;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.base.files.Home;
+import io.queztl.base.process.NodeLog;
 import io.queztl.node.DaemonClient;
 import io.queztl.node.LocalNode;
 import io.queztl.node.serve.PeerService.Standing;
@@ -12,7 +13,6 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,7 +24,7 @@ public final class Enrolment implements Closeable {
     private final String name;
     private final NodeAddress address;
     private final List<NodeAddress> addresses;
-    private final Consumer<String> log;
+    private final NodeLog log;
     private final Marks marks;
     private final PeerPort peers;
     private @Nullable SmallServer listener;
@@ -42,7 +42,7 @@ public final class Enrolment implements Closeable {
             NodeAddress address,
             List<NodeAddress> addresses,
             SharedSecret secret,
-            Consumer<String> log)
+            NodeLog log)
             throws IOException {
         this.home = home;
         this.name = name;
@@ -116,7 +116,7 @@ public final class Enrolment implements Closeable {
             Map<String, List<NodeAddress>> others = Formation.clusters(peers.ask(addresses));
             others.remove(own);
             if (!others.isEmpty()) {
-                log.accept(
+                log.warn(
                         "the peers at %s are in another cluster; run 'queztl cluster leave --force' on the nodes that should change theirs."
                                 .formatted(others.values()));
             }

@@ -8,6 +8,7 @@ import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.cluster.MigrationResult;
 import io.queztl.api.cluster.NodeInfo;
 import io.queztl.base.CommandException;
+import io.queztl.base.process.NodeLog;
 import io.queztl.linux.Log;
 import io.queztl.node.LocalNode;
 import io.queztl.store.vm.Place;
@@ -16,7 +17,6 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.Consumer;
 
 /**
  * Empties a node that is being stopped: migrates its VMs, shuts down those that stay, and leaves
@@ -31,9 +31,9 @@ final class NodeStop {
     private final LocalNode local;
     private final ServeOptions options;
     private final Marks marks;
-    private final Consumer<String> log;
+    private final NodeLog log;
 
-    NodeStop(LocalNode local, ServeOptions options, Marks marks, Consumer<String> log) {
+    NodeStop(LocalNode local, ServeOptions options, Marks marks, NodeLog log) {
         this.local = local;
         this.options = options;
         this.marks = marks;
@@ -48,7 +48,7 @@ final class NodeStop {
     void run() throws InterruptedException {
         Thread drain = begin("drain this node", this::drain);
         if (!drain.join(options.drainTimeout())) {
-            log.accept("the time of --drain-timeout is over.");
+            log.warn("the time of --drain-timeout is over.");
             drain.interrupt();
             for (StoredVm vm : local.store().unsorted()) {
                 cancelMigration(vm);
@@ -63,7 +63,7 @@ final class NodeStop {
             try {
                 step.run();
             } catch (IOException | CommandException e) {
-                log.accept("cannot %s: %s".formatted(what, e.getMessage()));
+                log.warn("cannot %s: %s".formatted(what, e.getMessage()));
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
             }
@@ -106,10 +106,10 @@ final class NodeStop {
         if (!result.failed().isEmpty() && (!last || arriving)) {
             return false;
         }
-        result.left().forEach((what, why) -> log.accept("%s stays: %s".formatted(what, why)));
-        result.failed().forEach((vm, why) -> log.accept("VM '%s' stays: %s".formatted(vm, why)));
+        result.left().forEach((what, why) -> log.warn("%s stays: %s".formatted(what, why)));
+        result.failed().forEach((vm, why) -> log.warn("VM '%s' stays: %s".formatted(vm, why)));
         if (result.anchoredConnections() > 0) {
-            log.accept(
+            log.warn(
                     "%d connections of migrated VMs to the outside end with this node."
                             .formatted(result.anchoredConnections()));
         }

@@ -6,6 +6,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
+import io.queztl.base.process.NodeLog;
 import io.queztl.node.DaemonClient;
 import io.queztl.node.LocalNode;
 import io.queztl.store.cluster.MemberFile;
@@ -15,7 +16,6 @@ import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,7 +33,7 @@ public final class ServedNode {
     private final Home home;
     private final LocalNode local;
     private final ServeOptions options;
-    private final Consumer<String> log;
+    private final NodeLog log;
     private final Marks marks;
     private final Enrolment enrolment;
     private final CountDownLatch stop = new CountDownLatch(1);
@@ -41,7 +41,7 @@ public final class ServedNode {
     private volatile boolean ready;
 
     /** Creates a node, and starts nothing yet. */
-    public ServedNode(Home home, ServeOptions options, Consumer<String> log) {
+    public ServedNode(Home home, ServeOptions options, NodeLog log) {
         this.home = home;
         this.options = options;
         this.log = log;
@@ -143,7 +143,7 @@ public final class ServedNode {
                 if (e.code() == ErrorCode.UNAVAILABLE) {
                     throw e;
                 }
-                log.accept("cannot start VM %s again: %s".formatted(id, e.getMessage()));
+                log.warn("cannot start VM %s again: %s".formatted(id, e.getMessage()));
             }
             marks.clear(Marks.STOPPED + id);
         }

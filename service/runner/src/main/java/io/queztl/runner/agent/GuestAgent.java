@@ -8,6 +8,7 @@ import io.queztl.machine.state.Snapshottable;
 import java.io.OutputStream;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
@@ -429,11 +430,11 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
         return arrived.claim(position, out, err);
     }
 
-    /** Runs a short script without output, and waits a limited time for its end. */
-    public void runScript(String script) throws ControlException, InterruptedException {
+    /** Runs a short script without output; returns its status, or nothing after a time limit. */
+    public OptionalInt runScript(String script) throws ControlException, InterruptedException {
         OutputStream nothing = OutputStream.nullOutputStream();
         try (AgentSession session = start(GuestProgram.script(script), nothing, nothing)) {
-            session.await(SETUP_MILLIS);
+            return session.await(SETUP_MILLIS);
         }
     }
 

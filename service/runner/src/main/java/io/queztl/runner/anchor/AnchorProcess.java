@@ -65,7 +65,11 @@ public final class AnchorProcess {
                 anchors.record(vmId, vmName, flows, deadlineMillis);
             }
         } catch (IOException e) {
-            Log.debug(AnchorProcess.class, "the anchor's record", e);
+            Log.warn(
+                    AnchorProcess.class,
+                    "cannot record the connections that are relayed for a migrated" + " VM",
+                    e,
+                    "a drain of this node does not count them; check the runtime" + " folder");
         }
     }
 

@@ -4,6 +4,8 @@ import io.queztl.api.control.ControlException;
 import io.queztl.api.control.RelayedRequest;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
+import io.queztl.base.process.ProcessLog;
+import io.queztl.linux.Log;
 import io.queztl.runner.cpu.TranslationWriter;
 import io.queztl.runner.gpu.GpuServices;
 import java.io.IOException;
@@ -29,7 +31,10 @@ public final class HelperMain {
             environment.put(variable[0], variable[1]);
         }
         Home home = new Home(environment);
+        ProcessLog.readLevel(home);
+        ProcessLog.ofService(null);
         String job = arguments[arguments.length - 1];
+        Log.debugf(HelperMain.class, "job %s for process %s", job, arguments[0]);
         switch (job) {
             case "grant" ->
                     RelayedRequest.grant(

@@ -4,6 +4,7 @@ import io.queztl.api.control.ControlServer;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
+import io.queztl.linux.Log;
 import io.queztl.store.vm.VmStore;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -53,7 +54,7 @@ public final class ControlSocket implements AutoCloseable {
             if (requestedName != null) {
                 throw e;
             }
-            err.println("queztl: no command will reach this VM: " + e.getMessage());
+            warnUnreachable(e);
         }
     }
 
@@ -67,8 +68,14 @@ public final class ControlSocket implements AutoCloseable {
             RuntimeFolder folder = RuntimeFolder.of(home);
             bound = new Bound(folder, folder.takeOver(Objects.requireNonNull(requestedName)));
         } catch (IOException | CommandException e) {
-            err.println("queztl: no command will reach this VM: " + e.getMessage());
+            warnUnreachable(e);
         }
+    }
+
+    private void warnUnreachable(Exception e) {
+        String message = "no command will reach this VM: " + e.getMessage();
+        err.println("queztl: " + message);
+        Log.recordPrinted(message);
     }
 
     /** The VM's name; null if it has no socket. */

@@ -3,6 +3,7 @@ package io.queztl.runner.control;
 import io.queztl.base.process.HostIo;
 import io.queztl.images.disk.FormatRule;
 import io.queztl.images.disk.NoRoomException;
+import io.queztl.linux.Log;
 import io.queztl.linux.Terminal;
 import io.queztl.vmm.builder.DiskWatch;
 import io.queztl.vmm.config.DiskConfig;
@@ -54,8 +55,8 @@ public final class DiskReports {
     private record Printer(PrintStream err, long patience) implements DiskWatch.Listener {
         @Override
         public void standing(NoRoomException reason) {
-            err.println(
-                    "queztl: the VM is paused: %s; %s and it resumes automatically%s."
+            report(
+                    "the VM is paused: %s; %s and it resumes automatically%s."
                             .formatted(
                                     reason.getMessage(),
                                     reason.remedy(),
@@ -74,8 +75,8 @@ public final class DiskReports {
 
         @Override
         public void failed(String message, long more) {
-            err.println(
-                    "queztl: %s; the guest gets an I/O error%s."
+            report(
+                    "%s; the guest gets an I/O error%s."
                             .formatted(
                                     message,
                                     more == 0 ? "" : " (and got %d more)".formatted(more)));
@@ -83,7 +84,12 @@ public final class DiskReports {
 
         @Override
         public void deleted(String message) {
-            err.println("queztl: " + message + ".");
+            report(message + ".");
+        }
+
+        private void report(String message) {
+            err.println("queztl: " + message);
+            Log.recordPrinted(message);
         }
     }
 }

@@ -23,6 +23,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -162,13 +163,30 @@ public final class RunningVm {
     }
 
     private void showLimits(GuestAgent running, Supplier<CgroupLimits> limits) {
+        synchronized (showingLimits) {
+            applyLimits(running, limits, START_SECONDS, machine::ended);
+        }
+    }
+
+    /** A paused guest runs the script when it resumes, so the lack of a status is no failure. */
+    static void applyLimits(
+            GuestAgent agent, Supplier<CgroupLimits> limits, int seconds, BooleanSupplier ended) {
         try {
-            synchronized (showingLimits) {
-                running.await(START_SECONDS, START_SECONDS);
-                running.runScript(limits.get().updateScript());
+            agent.await(seconds, seconds);
+            int status = agent.runScript(limits.get().updateScript()).orElse(0);
+            if (status != 0) {
+                throw new ControlException("the guest's script has ended with status " + status);
             }
         } catch (ControlException | InterruptedException e) {
-            Log.debug(RunningVm.class, "an update of the cgroup's limits", e);
+            if (ended.getAsBoolean()) {
+                Log.debug(RunningVm.class, "an update of the cgroup's limits", e);
+            } else {
+                Log.warn(
+                        RunningVm.class,
+                        "cannot apply the new limits to the guest's cgroup",
+                        e,
+                        "its programs still see the old ones; repeat the update");
+            }
         }
     }
 

@@ -105,7 +105,11 @@ public final class Snapshotter {
             try {
                 return SnapshotManifest.read(saved.snapshot(), home);
             } catch (CommandException e) {
-                Log.debug(Snapshotter.class, "reading the snapshot of a restored VM", e);
+                Log.warn(
+                        Snapshotter.class,
+                        "cannot read the snapshot that the VM was restored from",
+                        e,
+                        "new snapshots lack its image's settings");
             }
         }
         return null;

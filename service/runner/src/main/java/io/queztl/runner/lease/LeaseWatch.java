@@ -4,6 +4,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.linux.BootClock;
+import io.queztl.linux.Log;
 import io.queztl.store.cluster.Lease;
 import io.queztl.store.cluster.LeaseCheck;
 import io.queztl.store.cluster.LeaseFile;
@@ -192,7 +193,9 @@ public final class LeaseWatch implements Permit {
             // A migrating VM's log has moved, and its lease ends as a matter of course.
             boolean announced = stored.isHere() && !awaitsFirst;
             if (announced) {
-                log.println("queztl: the VM is paused, because its node's lease has run out.");
+                String message = "the VM is paused, because its node's lease has run out.";
+                log.println("queztl: " + message);
+                Log.recordPrinted(message);
             }
             if (await() && announced && !machine.ended()) {
                 log.println("queztl: the lease has been renewed, and the VM resumes.");

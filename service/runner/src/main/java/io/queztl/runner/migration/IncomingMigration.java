@@ -230,7 +230,11 @@ public final class IncomingMigration implements VmSource, AutoCloseable {
             Files.deleteIfExists(files.targetLog());
         } catch (IOException e) {
             // The node settles the migration, too.
-            Log.debug(IncomingMigration.class, "the record of a VM's arrival", e);
+            Log.warn(
+                    IncomingMigration.class,
+                    "cannot record the VM's arrival",
+                    e,
+                    "the daemon tries again; check the data folder's disk");
         }
         lock.arrived();
         CappedLog.watch(lock.vm().log());
@@ -332,7 +336,11 @@ public final class IncomingMigration implements VmSource, AutoCloseable {
                 DescriptorSocket.replace(STDOUT, lock.vm().log());
                 onLog.accept(lock.vm().log());
             } catch (IOException e) {
-                Log.debug(IncomingMigration.class, "opening the log of a migrated VM", e);
+                Log.warn(
+                        IncomingMigration.class,
+                        "cannot open the VM's log after its migration",
+                        e,
+                        "'queztl logs' lacks further output; restart the VM");
             }
         }
 

@@ -162,7 +162,7 @@ final class OutgoingMigration {
         } catch (IOException | InterruptedException | CommandException | VmException e) {
             last = failed(e);
         } catch (RuntimeException e) {
-            e.printStackTrace();
+            Log.error(OutgoingMigration.class, "a migration has met a bug; please report it.", e);
             last = failed(new IOException("an error in Queztl, please report it: " + e));
         }
         disconnect();
@@ -176,7 +176,12 @@ final class OutgoingMigration {
             }
         } catch (IOException e) {
             // The folder stays marked as leaving until the node finishes the migration.
-            Log.debug(OutgoingMigration.class, "the record of a VM's place", e);
+            Log.warn(
+                    OutgoingMigration.class,
+                    "cannot record the end of a migration",
+                    e,
+                    "the VM counts as migrating until the daemon has done that;"
+                            + " check the data folder's disk");
         }
         update(last);
         if (holdsSwitchover) {
@@ -298,7 +303,12 @@ final class OutgoingMigration {
         try {
             return Optional.of(vm.files().settle(id()));
         } catch (IOException e) {
-            Log.debug(OutgoingMigration.class, "the verdict of a migration", e);
+            Log.warn(
+                    OutgoingMigration.class,
+                    "cannot record the verdict of a migration",
+                    e,
+                    "the VM stays paused until its node decides; check the data"
+                            + " folder's disk");
             return verdict.join();
         }
     }

@@ -12,6 +12,7 @@ import io.queztl.dsm.transport.UcxWire;
 import io.queztl.dsm.transport.Wire;
 import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.emulator.jvm.CipherIntrinsics;
+import io.queztl.linux.Log;
 import io.queztl.runner.lending.Lending;
 import java.io.IOException;
 import java.io.InputStream;
@@ -47,7 +48,7 @@ public final class NodeProcess {
         } catch (IOException | InterruptedException | RuntimeException e) {
             // The daemon reads the first line only; its log has standard error.
             out.println(e.getMessage());
-            System.err.println("queztl: cannot be a node of a VM: " + e);
+            Log.error(NodeProcess.class, "cannot be a node of a VM: " + e, null);
             return 1;
         }
     }

@@ -9,6 +9,7 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
+import io.queztl.base.process.ProcessLog;
 import io.queztl.base.process.Progress;
 import io.queztl.linux.DescriptorSocket;
 import io.queztl.linux.Log;
@@ -73,6 +74,7 @@ public final class PoolWorker {
     public static int serve(Home home, Pool pool, ArgumentParser parser)
             throws IOException, InterruptedException {
         Terminal.leaveSession();
+        ProcessLog.ofService(pool.log());
         if (!pool.join()) {
             return ExitStatus.OK;
         }
@@ -144,7 +146,8 @@ public final class PoolWorker {
         String[] arguments = ForwardedArgv.arguments(message, home);
         VmSpec spec = arguments == null ? null : parser.parse(arguments);
         return spec != null && PoolKey.kinds(home, spec).contains(standby.key())
-                ? LaunchRequest.foreground(VmDefinition.of(spec), false).toPool(standby.key())
+                ? new LaunchRequest(
+                        VmDefinition.of(spec), null, null, null, false, standby.key(), null, false)
                 : null;
     }
 
@@ -153,6 +156,8 @@ public final class PoolWorker {
         for (int i = 0; i < STREAMS; i++) {
             DescriptorSocket.replace(i, message.descriptors()[i]);
         }
+        Log.setDebug(request.debug());
+        ProcessLog.ofCommand();
         exitWith(client);
         HostIo io = HostIo.ofProcess();
         VmDefinition vm = request.vm();

@@ -136,7 +136,15 @@ final class HostPorts implements HostRelay.Targets, Closeable {
                             port);
                 } catch (IOException e) {
                     // The port is closed, or the process has no descriptor for the client.
-                    Log.debug(HostPorts.class, "a client of a shared port", e);
+                    if (server.isOpen()) {
+                        Log.warn(
+                                HostPorts.class,
+                                "cannot accept a client on shared port %d".formatted(port),
+                                e,
+                                "clients wait until that works again; check 'ulimit -n'");
+                    } else {
+                        Log.debug(HostPorts.class, "a client of a shared port", e);
+                    }
                     Thread.sleep(Duration.ofMillis(100));
                 }
             }

@@ -216,7 +216,11 @@ final class VncListener implements AutoCloseable {
                                 StandardCopyOption.ATOMIC_MOVE);
             }
         } catch (IOException e) {
-            Log.debug(VncListener.class, "renaming the VNC socket", e);
+            Log.warn(
+                    VncListener.class,
+                    "cannot rename the VNC socket",
+                    e,
+                    "it keeps its name; 'queztl screen' prints it");
         }
     }
 

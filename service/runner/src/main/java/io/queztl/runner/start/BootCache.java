@@ -11,6 +11,7 @@ import io.queztl.base.process.Privileges;
 import io.queztl.guests.debian.DebianImage;
 import io.queztl.guests.kernel.KernelCommandLine;
 import io.queztl.linux.BootClock;
+import io.queztl.linux.ForeignErrors;
 import io.queztl.linux.LinuxException;
 import io.queztl.linux.Log;
 import io.queztl.runner.boot.DistroGuest;
@@ -74,7 +75,14 @@ public final class BootCache {
      * @param accelerator its {@code cpuKey}, since accelerators and hosts differ in their CPUs
      */
     public static @Nullable BootCache of(Home home, VmSpec spec, String accelerator) {
-        return isCacheable(home, spec) ? new BootCache(home, spec, accelerator, null) : null;
+        if (!isCacheable(home, spec)) {
+            Log.debugf(
+                    BootCache.class,
+                    "not used: the guest's kind, its devices"
+                            + " or an option such as --cold rule it out");
+            return null;
+        }
+        return new BootCache(home, spec, accelerator, null);
     }
 
     /**
@@ -215,8 +223,13 @@ public final class BootCache {
             searchedKey = key == null ? "" : key;
             Path folder = key == null ? null : store.find(key);
             if (folder == null) {
+                Log.debugf(
+                        BootCache.class,
+                        "no entry for: %s",
+                        key == null ? "a guest whose files are not fetched yet" : key);
                 return null;
             }
+            Log.debugf(BootCache.class, "found %s for: %s", folder, key);
             SavedMachine found = SavedMachine.in(folder);
             intact =
                     CompletableFuture.supplyAsync(
@@ -229,6 +242,7 @@ public final class BootCache {
                             .exceptionally(e -> false);
             return found;
         } catch (IOException | CommandException e) {
+            Log.debug(BootCache.class, "the search for an entry", e);
             return null;
         }
     }
@@ -286,7 +300,15 @@ public final class BootCache {
                         });
             }
         } catch (IOException | CommandException | VmException | LinuxException e) {
-            Log.debug(BootCache.class, "the caching of a booted guest", e);
+            if (ForeignErrors.isFull(e)) {
+                Log.warn(
+                        BootCache.class,
+                        "cannot cache the booted guest",
+                        e,
+                        "each start boots it again; make room with 'queztl prune'");
+            } else {
+                Log.debug(BootCache.class, "the caching of a booted guest", e);
+            }
         } finally {
             renounce();
             once.run();

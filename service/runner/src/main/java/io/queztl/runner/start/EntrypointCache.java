@@ -54,23 +54,29 @@ public final class EntrypointCache implements VmSource {
     @Override
     public @Nullable BuiltVm open(StartContext context) throws IOException, InterruptedException {
         VmSpec spec = context.spec();
-        if (!(spec.guest() instanceof Guest.Image image) || !applies(context, image)) {
+        if (!(spec.guest() instanceof Guest.Image image)) {
             return null;
+        }
+        if (obstacle(context, image) instanceof String reason) {
+            return skip(reason);
         }
         Home home = context.home();
         SelectedAccelerator accelerator = context.factory().accelerator();
         VmSpec generic = generic(spec, image);
         BootCache cache = BootCache.atEntrypoint(home, generic, accelerator.cpuKey());
         if (cache == null) {
-            return null;
+            return skip("the guest cannot be cached");
         }
         context.reserveName();
         if (image.pull() != Guest.Pull.NEVER) {
             ImageGuest.store(home, context.progress()).obtain(ImageReference.parse(image.image()));
         }
         ImageStore.Image stored = ImageGuest.stored(home, image);
-        if (!isBesideCache(home, stored) || isFirstRunOfBuild(home, stored)) {
-            return null;
+        if (!isBesideCache(home, stored)) {
+            return skip("the image and the cache are on different file systems");
+        }
+        if (isFirstRunOfBuild(home, stored)) {
+            return skip("this is the first run of a built image");
         }
         Path vmFolder = context.vmFolder();
         if (vmFolder != null) {
@@ -189,14 +195,28 @@ public final class EntrypointCache implements VmSource {
         return true;
     }
 
-    private static boolean applies(StartContext context, Guest.Image image) throws IOException {
+    private static @Nullable BuiltVm skip(String reason) {
+        Log.debugf(EntrypointCache.class, "not used: %s", reason);
+        return null;
+    }
+
+    /** Returns why this cache cannot serve a run; null if it can. */
+    private static @Nullable String obstacle(StartContext context, Guest.Image image)
+            throws IOException {
         VmSpec spec = context.spec();
         VmLock lock = context.lock();
-        return context.stdio().piped()
-                && spec.devices(DiskConfig.class).isEmpty()
-                && isOrdinary(context.home(), spec)
-                && canMountLater(spec)
-                && (lock == null || hasPristineDisk(context.home(), lock.vm(), image));
+        if (!context.stdio().piped()) {
+            return "the command has a terminal";
+        } else if (!spec.devices(DiskConfig.class).isEmpty()) {
+            return "the VM has further disks";
+        } else if (!isOrdinary(context.home(), spec)) {
+            return "the VM has options or devices that a cached guest lacks";
+        } else if (!canMountLater(spec)) {
+            return "a share must be mounted during the boot";
+        }
+        return lock == null || hasPristineDisk(context.home(), lock.vm(), image)
+                ? null
+                : "the VM's disk differs from its image";
     }
 
     /** Whether a persistent VM's disk is still identical to its image. */

@@ -4,6 +4,7 @@ import io.queztl.api.control.ControlException;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.guests.distro.DistroSeed;
+import io.queztl.linux.Log;
 import io.queztl.linux.Terminal;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.runner.agent.GuestProgram;
@@ -178,7 +179,10 @@ public final class PrebootedGuest {
                         .name("queztl-command")
                         // Otherwise the guest would wait for its command forever.
                         .uncaughtExceptionHandler((failed, e) -> {
-                            e.printStackTrace();
+                            Log.error(
+                                    PrebootedGuest.class,
+                                    "the hand-off to the guest has met a bug; please report it.",
+                                    e);
                             machine.fail("cannot start the guest's command: " + e);
                         })
                         .start(this::cacheAndSend);

@@ -161,6 +161,7 @@ public final class VmFactory implements AutoCloseable {
     @Nullable BuiltVm restore(VmConfig config, SavedMachine saved, BootCache cache) {
         BuiltVm built = tryRestore(config, saved, cache);
         if (built == null) {
+            Log.debugf(VmFactory.class, "discarding a cached guest that is damaged or incomplete");
             cache.discard();
         }
         return built;

@@ -78,7 +78,11 @@ public final class AuditLog {
                                         AuditEntry.class,
                                         line.getBytes(StandardCharsets.US_ASCII)));
                     } catch (IOException e) {
-                        Log.debug(AuditLog.class, "a line of the audit log", e);
+                        Log.warn(
+                                AuditLog.class,
+                                "a line of the audit log %s is damaged".formatted(name),
+                                e,
+                                "it is left out");
                     }
                 }
             }

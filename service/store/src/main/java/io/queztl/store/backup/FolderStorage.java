@@ -69,8 +69,11 @@ final class FolderStorage implements Storage {
         try {
             Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"));
         } catch (FileSystemException e) {
-            Log.debug(
-                    FolderStorage.class, "setting permissions, which FAT and SMB may lack", e);
+            Log.warn(
+                    FolderStorage.class,
+                    "cannot restrict the permissions of the backups in " + folder,
+                    e,
+                    "other users may be able to read them; restrict the mount's" + " permissions");
         }
         DurableFiles.publish(file, folder.resolve(name));
     }

@@ -41,7 +41,11 @@ final class Precedents {
             try {
                 add(repository, name, each.equals(subject));
             } catch (IOException e) {
-                Log.debug(Precedents.class, "reading an earlier backup", e);
+                Log.warn(
+                        Precedents.class,
+                        "cannot read the earlier backup " + name,
+                        e,
+                        "this one shares no data with it; run 'queztl backup verify'");
             }
         });
     }

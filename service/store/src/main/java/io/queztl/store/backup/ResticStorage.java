@@ -9,6 +9,7 @@ import io.queztl.base.files.WorkFolder;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.JsonObject;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.ForeignErrors;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -80,7 +81,7 @@ final class ResticStorage implements Storage {
         } catch (Json.SyntaxException e) {
             throw new IOException("restic's list of snapshots is invalid", e);
         } catch (IOException e) {
-            if (!create || !String.valueOf(e.getMessage()).contains("Is there a repository")) {
+            if (!create || !ForeignErrors.isMissingResticRepository(e)) {
                 throw e;
             }
             restic.run(QUERY, null, List.of("init"));

@@ -382,6 +382,11 @@ public final class Pool {
         return folder == null ? null : new Pool(home, Path.of(folder), open(root(home)));
     }
 
+    /** Returns the log of the workers that have no VM of a user yet. */
+    public Path log() {
+        return folder.resolve(LOG);
+    }
+
     /** Returns the description of the VM to prepare. */
     public VmSpec vm() {
         return VmSpecJson.read(folder.resolve(SPEC), home);

@@ -13,7 +13,6 @@ import io.queztl.images.disk.Images;
 import io.queztl.linux.DataMap;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.LinuxException;
-import io.queztl.linux.Log;
 import io.queztl.linux.Names;
 import io.queztl.linux.Reasons;
 import io.queztl.linux.SparseCopy;
@@ -376,7 +375,7 @@ public final class RestoredState {
             }
             WorkFolder.clean(vmFolder, WORK);
         } catch (IOException e) {
-            Log.debug(RestoredState.class, "deleting the saved memory of a VM", e);
+            FileTrees.reportLeftover(vmFolder, e);
         }
     }
 

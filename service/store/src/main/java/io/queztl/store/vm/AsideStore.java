@@ -11,7 +11,6 @@ import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.linux.DurableFiles;
-import io.queztl.linux.Log;
 import io.queztl.store.volume.VolumeStore;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -173,7 +172,11 @@ public final class AsideStore {
         try {
             names.addAll(DiskVolumes.localNames(VmSpecJson.read(vm.description(), home), home));
         } catch (CommandException e) {
-            Log.debug(AsideStore.class, "reading a damaged VM, whose volumes stay", e);
+            vm.warn(
+                    AsideStore.class,
+                    "cannot read which volumes it has",
+                    e,
+                    "they are not set aside with it; see 'queztl volume ls'");
         }
         VolumeStore store = VolumeStore.of(home);
         for (String name : names) {

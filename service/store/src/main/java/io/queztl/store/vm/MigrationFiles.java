@@ -3,7 +3,6 @@ package io.queztl.store.vm;
 import io.queztl.api.migration.MigrationIds;
 import io.queztl.api.migration.MigrationStatus;
 import io.queztl.linux.DurableFiles;
-import io.queztl.linux.Log;
 import io.queztl.linux.Sha256;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -84,7 +83,11 @@ public final class MigrationFiles {
         try {
             VmFile.writeUnsynced(vm.folder().resolve(STATUS), status);
         } catch (IOException e) {
-            Log.debug(MigrationFiles.class, "the record of a migration", e);
+            vm.warn(
+                    MigrationFiles.class,
+                    "cannot record the result of its migration",
+                    e,
+                    "commands may report another; check the data folder's disk");
         }
     }
 

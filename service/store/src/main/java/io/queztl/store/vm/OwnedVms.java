@@ -118,7 +118,11 @@ public final class OwnedVms {
             try {
                 remove(id);
             } catch (CommandException | IOException | InterruptedException e) {
-                Log.debug(OwnedVms.class, "the removal of a VM at exit", e);
+                Log.warn(
+                        OwnedVms.class,
+                        "cannot remove VM %.12s at the exit".formatted(id),
+                        e,
+                        "remove it with 'queztl rm -f'");
             }
         }
     }
@@ -130,7 +134,15 @@ public final class OwnedVms {
             try {
                 removeIfAbandoned(owner.toPath());
             } catch (CommandException | IOException e) {
-                Log.debug(OwnedVms.class, "the removal of abandoned VMs", e);
+                if (CommandException.isLasting(e) && owner.exists()) {
+                    Log.warn(
+                            OwnedVms.class,
+                            "cannot remove the VMs of a program that was killed",
+                            e,
+                            "remove them with 'queztl rm -f'");
+                } else {
+                    Log.debug(OwnedVms.class, "the removal of abandoned VMs", e);
+                }
             }
         }
     }

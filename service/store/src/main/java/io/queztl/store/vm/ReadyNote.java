@@ -1,6 +1,5 @@
 package io.queztl.store.vm;
 
-import io.queztl.linux.Log;
 import java.io.IOException;
 
 /**
@@ -17,7 +16,11 @@ public record ReadyNote(String snapshot, String reason) {
         try {
             VmFile.writeUnsynced(vm.folder().resolve(FILE), this);
         } catch (IOException e) {
-            Log.debug(ReadyNote.class, "the record of a container's start", e);
+            vm.warn(
+                    ReadyNote.class,
+                    "cannot record whether it began from a ready snapshot",
+                    e,
+                    "'docker inspect' does not show that; check the data folder's" + " disk");
         }
     }
 

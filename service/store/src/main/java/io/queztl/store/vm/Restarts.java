@@ -2,7 +2,6 @@ package io.queztl.store.vm;
 
 import io.queztl.api.spec.Restart;
 import io.queztl.base.CommandException;
-import io.queztl.linux.Log;
 import java.io.IOException;
 
 /**
@@ -68,7 +67,12 @@ public record Restarts(long run, int count) {
             VmFile.writeUnsynced(
                     vm.folder().resolve(FILE), new Restarts(last.number() + 1, count(vm) + 1));
         } catch (IOException e) {
-            Log.debug(Restarts.class, "the count of a VM's restarts", e);
+            vm.warn(
+                    Restarts.class,
+                    "cannot count its restart",
+                    e,
+                    "it may be restarted more often than its policy allows; check"
+                            + " the data folder's disk");
         }
     }
 }

@@ -4,6 +4,7 @@ import io.queztl.api.spec.Restart;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Log;
 import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
@@ -25,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * @param name null before it is named and while it is being deleted
  * @param folder holds all its files
  */
-public record StoredVm(String id, @Nullable String name, Path folder) {
+public record StoredVm(String id, @Nullable String name, Path folder) implements Log.Subject {
     static final String METADATA = "vm.json";
     static final String DESCRIPTION = "spec.json";
     static final String RUN = "run.json";
@@ -39,6 +40,7 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
     private static final int SHORT = 12;
 
     /** Returns the name for messages and lists: the short id if the VM has no name. */
+    @Override
     public String title() {
         return name == null ? id.substring(0, SHORT) : name;
     }
@@ -274,5 +276,19 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
 
     void health(Health health) throws IOException {
         VmFile.writeUnsynced(folder.resolve(HEALTH), health);
+    }
+
+    /** Warns of a failure, unless the VM has just been deleted; see {@link Log#warn}. */
+    public void warn(Class<?> where, String what, Throwable why, String consequence) {
+        if (exists()) {
+            Log.warn(where, this, "VM '%s': %s".formatted(title(), what), why, consequence);
+        } else {
+            Log.debug(where, what, why);
+        }
+    }
+
+    @Override
+    public void recordWarning(String message) {
+        VmStore.of(this).journal().noteWarning(this, message);
     }
 }

@@ -1,17 +1,18 @@
 package io.queztl.store.vm;
 
+import io.queztl.api.VmDetails;
 import io.queztl.api.VmEvent;
 import io.queztl.api.control.Follower;
 import io.queztl.base.CommandException;
 import io.queztl.base.json.FormatVersion;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.RecordJson;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -20,7 +21,9 @@ import java.nio.file.StandardOpenOption;
 import java.time.Instant;
 import java.time.format.DateTimeParseException;
 import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
@@ -36,6 +39,7 @@ public final class VmJournal {
     private static final String EARLIER = "events.old";
     private static final long LONG = 1 << 20;
     private static final int POLL_MILLIS = 200;
+    private static final int SHOWN_WARNINGS = 20;
 
     private final Path root;
 
@@ -48,7 +52,7 @@ public final class VmJournal {
         note(event, vm, null);
     }
 
-    /** Records an event. A failure is ignored, so that it does not fail the operation. */
+    /** Records an event. A failure is a warning, and does not fail the operation. */
     void note(String event, StoredVm vm, @Nullable Integer status) {
         note(event, vm, status, attributes(vm));
     }
@@ -96,6 +100,54 @@ public final class VmJournal {
         append(members);
     }
 
+    /** Records a warning about a VM. */
+    void noteWarning(StoredVm vm, String message) {
+        // A confined runner cannot rotate the file, and its guest may cause warnings for months.
+        if (root.resolve(FILE).toFile().length() < 2 * LONG || rotate()) {
+            Map<String, Object> attributes = attributes(vm);
+            attributes.put("message", message);
+            note(VmEvent.WARNING, vm, null, attributes);
+        }
+    }
+
+    /** Records a warning about this node. */
+    public void noteWarning(String message) {
+        // Without labels, Docker's engine of an earlier version looks for a container.
+        append(
+                RecordJson.PLAIN.write(
+                        new VmEvent(
+                                Instant.now().toString(),
+                                VmEvent.NODE_WARNING,
+                                "",
+                                "",
+                                null,
+                                Map.of(),
+                                null,
+                                null,
+                                message)));
+    }
+
+    /** Returns the latest warnings about a VM, oldest first. */
+    public List<VmDetails.Warning> warnings(StoredVm vm) {
+        String sign = "\"event\":\"%s\",\"id\":\"%s\"".formatted(VmEvent.WARNING, vm.id());
+        List<VmDetails.Warning> all = new ArrayList<>();
+        Consumer<String> lines =
+                line -> {
+                    if (line.contains(sign)
+                            && parse(line, Instant.EPOCH) instanceof VmEvent event
+                            && event.message() instanceof String message) {
+                        all.add(new VmDetails.Warning(event.time(), message));
+                    }
+                };
+        try {
+            copy(root.resolve(EARLIER), 0, lines);
+            copy(root.resolve(FILE), 0, lines);
+        } catch (IOException e) {
+            Log.warn(VmJournal.class, "cannot read the events", e, "warnings may be missing");
+        }
+        return List.copyOf(all.subList(Math.max(0, all.size() - SHOWN_WARNINGS), all.size()));
+    }
+
     /** Records an event of a group. */
     public void noteGroup(String event, String id, String name, String message) {
         append(
@@ -116,11 +168,7 @@ public final class VmJournal {
         Path file = root.resolve(FILE);
         try {
             if (Files.exists(file) && Files.size(file) > LONG) {
-                try {
-                    Files.move(file, root.resolve(EARLIER), StandardCopyOption.REPLACE_EXISTING);
-                } catch (AccessDeniedException e) {
-                    // A confined runner leaves that to the next command.
-                }
+                boolean _ = rotate();
             }
             try (FileChannel channel =
                     FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.APPEND)) {
@@ -131,8 +179,26 @@ public final class VmJournal {
                                         (Json.write(members) + "\n")
                                                 .getBytes(StandardCharsets.UTF_8)));
             }
+        } catch (NoSuchFileException e) {
+            Log.debug(VmJournal.class, "an event of a store that does not exist", e);
         } catch (IOException e) {
-            // The operation matters more than its event.
+            Log.warn(
+                    VmJournal.class,
+                    "cannot record an event",
+                    e,
+                    "'queztl events' lacks it; check the data folder's disk");
+        }
+    }
+
+    /** A confined runner cannot do this, and leaves it to the next command. */
+    private boolean rotate() {
+        try {
+            Files.move(
+                    root.resolve(FILE), root.resolve(EARLIER), StandardCopyOption.REPLACE_EXISTING);
+            return true;
+        } catch (IOException e) {
+            Log.debug(VmJournal.class, "the rotation of the events", e);
+            return false;
         }
     }
 

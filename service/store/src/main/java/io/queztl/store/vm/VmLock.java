@@ -309,7 +309,11 @@ public final class VmLock implements AutoCloseable {
         try {
             vm.run(begun);
         } catch (IOException e) {
-            Log.debug(VmLock.class, "the record of a VM's migration", e);
+            vm.warn(
+                    VmLock.class,
+                    "cannot record its migration",
+                    e,
+                    "its run has the process id of the source; check the data" + " folder's disk");
         }
         VmStore.of(vm).journal().note("migrate", vm, null);
         if (!exchange()) {
@@ -373,7 +377,12 @@ public final class VmLock implements AutoCloseable {
         try {
             DurableFiles.write(vm.description(), description + "\n");
         } catch (IOException e) {
-            Log.debug(VmLock.class, "the record of a VM's change", e);
+            vm.warn(
+                    VmLock.class,
+                    "cannot record a change",
+                    e,
+                    "its next start has the earlier settings; check the data"
+                            + " folder's disk, and repeat the change");
         }
     }
 
@@ -392,7 +401,12 @@ public final class VmLock implements AutoCloseable {
         try {
             vm.metadata(vm.metadata().wanted(false));
         } catch (IOException e) {
-            Log.debug(VmLock.class, "the record of a VM's stop", e);
+            vm.warn(
+                    VmLock.class,
+                    "cannot record the stop",
+                    e,
+                    "its restart policy may start it again; check the data folder's"
+                            + " disk, and stop it again");
         }
     }
 
@@ -403,7 +417,12 @@ public final class VmLock implements AutoCloseable {
                 vm.metadata(vm.metadata().with(check));
             }
         } catch (IOException e) {
-            Log.debug(VmLock.class, "the record of a VM's health check", e);
+            vm.warn(
+                    VmLock.class,
+                    "cannot record its health check",
+                    e,
+                    "other commands do not know that it has one; check the data"
+                            + " folder's disk");
         }
     }
 
@@ -413,7 +432,11 @@ public final class VmLock implements AutoCloseable {
         try {
             vm.health(now);
         } catch (IOException e) {
-            Log.debug(VmLock.class, "the record of a VM's health", e);
+            vm.warn(
+                    VmLock.class,
+                    "cannot record its health",
+                    e,
+                    "other commands may show an earlier result; check the data" + " folder's disk");
         }
         if (before == null || before.status() != now.status()) {
             VmStore.of(vm).journal().note(now.status().text(), vm, null);
@@ -431,7 +454,11 @@ public final class VmLock implements AutoCloseable {
             try {
                 vm.run(begun);
             } catch (IOException e) {
-                Log.debug(VmLock.class, "the record of an OOM kill", e);
+                vm.warn(
+                        VmLock.class,
+                        "cannot record a kill for lack of memory",
+                        e,
+                        "'docker inspect' does not show it; check the data folder's" + " disk");
             }
         }
         VmStore.of(vm).journal().note("oom", vm, null);
@@ -451,7 +478,12 @@ public final class VmLock implements AutoCloseable {
         } catch (IOException e) {
             // Readers will report the process as killed; the runner still returns the real
             // status.
-            Log.debug(VmLock.class, "the record of a VM's end", e);
+            vm.warn(
+                    VmLock.class,
+                    "cannot record its end",
+                    e,
+                    "it counts as killed, also for its restart policy; check the"
+                            + " data folder's disk");
         }
     }
 

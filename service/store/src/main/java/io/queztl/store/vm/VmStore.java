@@ -81,6 +81,11 @@ public final class VmStore {
         return new Removals(root);
     }
 
+    /** Returns the path of a file in {@link #logs}, and creates nothing. */
+    public Path logFile(String name) {
+        return root.resolve(LOGS).resolve(name);
+    }
+
     /** Returns a folder for logs that belong to no stored VM. */
     public Path logs() {
         try {

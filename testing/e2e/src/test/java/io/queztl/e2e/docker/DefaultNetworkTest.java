@@ -2,12 +2,20 @@ package io.queztl.e2e.docker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.api.resource.NetworkInfo;
+import io.queztl.base.files.Home;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.RawHttp;
+import io.queztl.store.network.NetworkFolders;
+import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
+import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /** Web servers in the default network and in one with IPv6, and their clients. */
@@ -121,5 +129,27 @@ class DefaultNetworkTest extends DockerFixture {
                 .doesNotContain(late);
         done("rm", "-f", "six");
         done("network", "rm", "my lab", "late");
+    }
+
+    @Test
+    void containerBeyondTheNetworksLimit_runsWithoutAnAddressThere() throws Exception {
+        Home home = new Home(Map.copyOf(own.builder().environment()));
+        Path ports = NetworkFolders.of(home).folder(NetworkInfo.DEFAULT);
+        done("run", "--rm", image, "true");
+        List<ServerSocketChannel> members = new ArrayList<>();
+        try {
+            for (int i = 0; i < 70; i++) {
+                members.add(
+                        ServerSocketChannel.open(StandardProtocolFamily.UNIX)
+                                .bind(UnixDomainSocketAddress.of(ports.resolve(i + ".port"))));
+            }
+            assertThat(done("run", "--name", "late", image, "echo", "up")).isEqualTo("up\n");
+            assertThat(done("inspect", "-f", "{{json .NetworkSettings.Networks}}", "late"))
+                    .doesNotContain("\"bridge\"");
+        } finally {
+            for (ServerSocketChannel member : members) {
+                member.close();
+            }
+        }
     }
 }

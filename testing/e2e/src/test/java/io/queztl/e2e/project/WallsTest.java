@@ -189,6 +189,60 @@ class WallsTest {
         assertThat(readers).containsExactlyInAnyOrder("VmHost.java", "QueztlStrategy.java");
     }
 
+    /** A rewording must not change what the code does: errors have codes and types. */
+    @Test
+    void messagesOfExceptions_decideNothing() throws IOException {
+        assertThat(testsMessage("if (String.valueOf(e.getMessage())\n.contains(FULL))")).isTrue();
+        assertThat(testsMessage("String why = Reasons.of(e); why.matches(\"full\")")).isTrue();
+        assertThat(testsMessage("Objects.equals(e.getMessage(), text)")).isTrue();
+        assertThat(testsMessage("String m = e.getMessage(); m.endsWith(\".\")")).isFalse();
+        List<String> found = new ArrayList<>();
+        for (Path source : sources()) {
+            if (testsMessage(Files.readString(source))) {
+                found.add(String.valueOf(source.getFileName()));
+            }
+        }
+        assertThat(found).containsExactly("ForeignErrors.java");
+    }
+
+    /** Trimming a final period, and comparing with the last failure to log it once, are allowed. */
+    private static boolean testsMessage(String source) {
+        String code = NOT_CODE.matcher(source.replace(".endsWith(\".\")", "")).replaceAll("\"\"");
+        String message =
+                "(?:\\.get(?:Message|LocalizedMessage|Reason)\\(\\)|Reasons\\.\\w+\\(\\w+\\))";
+        String test =
+                "\\)*\\s*(?:\\.toLowerCase\\([\\w.]*\\)\\s*)?\\."
+                        + "(?:contains|startsWith|endsWith|matches|indexOf"
+                        + "|equals\\w*(?=\\([\"A-Z]))\\(";
+        String argument = "(?:equals\\w*|switch )\\((?:String\\.valueOf\\()?\\w*";
+        if (Pattern.compile(message + test + "|" + argument + message).matcher(code).find()) {
+            return true;
+        }
+        // A variable that holds a message, up to the end of its method.
+        Matcher held = Pattern.compile("String (\\w+) =[^;]*?" + message + "[^;]*;").matcher(code);
+        while (held.find()) {
+            int end = code.indexOf("\n    }", held.end());
+            String rest = code.substring(held.end(), end < 0 ? code.length() : end);
+            if (Pattern.compile("\\b" + held.group(1) + test).matcher(rest).find()) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Other loggers are slow to start, have no limits, and do not reach the events. */
+    @Test
+    void loggers_areOnlyBehindLog() throws IOException {
+        List<String> found = new ArrayList<>();
+        for (Path source : sources()) {
+            String code = NOT_CODE.matcher(Files.readString(source)).replaceAll(" ");
+            if (code.contains("System.getLogger")) {
+                found.add(String.valueOf(source.getFileName()));
+            }
+        }
+        assertThat(found).containsExactly("Log.java");
+    }
+
     @Test
     void classes_areImported() throws IOException {
         List<String> named = new ArrayList<>();

@@ -1,5 +1,6 @@
 package io.queztl.devices.net;
 
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -27,7 +28,6 @@ import java.util.Set;
  * network keeps running.
  */
 public final class PacketCapture implements AutoCloseable {
-    private static final System.Logger LOG = System.getLogger(PacketCapture.class.getName());
     private static final int SECTION = 0x0a0d_0d0a;
     private static final int INTERFACE = 1;
     private static final int PACKET = 6;
@@ -128,11 +128,11 @@ public final class PacketCapture implements AutoCloseable {
             }
         } catch (IOException e) {
             failed = true;
-            LOG.log(
-                    System.Logger.Level.WARNING,
-                    "packet capture to {0} stopped: {1}",
-                    file,
-                    e.getMessage());
+            Log.warn(
+                    PacketCapture.class,
+                    "packet capture to %s stopped".formatted(file),
+                    e,
+                    "further packets are missing; check its disk");
         }
         buffer.clear();
     }
@@ -160,7 +160,11 @@ public final class PacketCapture implements AutoCloseable {
         try {
             channel.close();
         } catch (IOException e) {
-            LOG.log(System.Logger.Level.WARNING, "closing {0}: {1}", file, e.getMessage());
+            Log.warn(
+                    PacketCapture.class,
+                    "cannot close the packet capture " + file,
+                    e,
+                    "its last packets may be missing");
         }
     }
 }

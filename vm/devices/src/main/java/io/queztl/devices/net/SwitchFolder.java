@@ -120,7 +120,8 @@ final class SwitchFolder {
                 SocketChannel _ = peers.put(name(other), peer);
                 if (peers.size() >= most) {
                     close(peers.values());
-                    throw new IOException("it already has the maximum of %d ports".formatted(most));
+                    throw new NetworkFullException(
+                            "it already has the maximum of %d ports".formatted(most), null);
                 }
             }
         }

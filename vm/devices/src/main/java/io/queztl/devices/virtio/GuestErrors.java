@@ -1,10 +1,10 @@
 package io.queztl.devices.virtio;
 
+import io.queztl.linux.Log;
 import org.jspecify.annotations.Nullable;
 
 /** Counts a driver's errors and logs only the first few, since a guest can repeat them forever. */
 final class GuestErrors {
-    private static final System.Logger LOG = System.getLogger(GuestErrors.class.getName());
     private static final int LOGGED = 10;
 
     private final String device;
@@ -18,7 +18,7 @@ final class GuestErrors {
     synchronized void add(String message) {
         last = message;
         if (++count <= LOGGED) {
-            LOG.log(System.Logger.Level.DEBUG, "{0}: {1}", device, message);
+            Log.debugf(GuestErrors.class, "%s: %s", device, message);
         }
     }
 

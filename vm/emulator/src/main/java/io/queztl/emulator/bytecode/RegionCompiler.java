@@ -6,6 +6,7 @@ import static java.lang.constant.ConstantDescs.MTD_void;
 import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.decode.Insn;
 import io.queztl.emulator.jvm.HotSpot;
+import io.queztl.linux.ForeignErrors;
 import io.queztl.machine.memory.GuestMemory;
 import java.lang.classfile.Attributes;
 import java.lang.classfile.ClassFile;
@@ -154,7 +155,7 @@ public final class RegionCompiler {
             return build(plan, emitter);
         } catch (IllegalArgumentException e) {
             // The class file library throws it at the end of the method.
-            if (String.valueOf(e.getMessage()).startsWith("Code length")) {
+            if (ForeignErrors.isMethodTooLong(e)) {
                 return null;
             }
             throw e;

@@ -2,6 +2,7 @@ package io.queztl.emulator.bytecode;
 
 import io.queztl.emulator.decode.Insn;
 import io.queztl.emulator.instrumentation.Disassembler;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -16,8 +17,6 @@ import java.util.concurrent.atomic.AtomicInteger;
 public final class RegionDump {
     /** Files at most, so that a guest cannot fill the disk. */
     private static final int MAX_REGIONS = 20_000;
-
-    private static final System.Logger LOG = System.getLogger(RegionDump.class.getName());
 
     private final Path folder;
     private final boolean all;
@@ -103,7 +102,11 @@ public final class RegionDump {
             Files.write(folder.resolve(name + ending), bytes);
         } catch (IOException e) {
             count.set(MAX_REGIONS);
-            LOG.log(System.Logger.Level.WARNING, "cannot write any more regions: " + e);
+            Log.warn(
+                    RegionDump.class,
+                    "cannot write any more regions",
+                    e,
+                    "choose another --dump-dir");
         }
     }
 

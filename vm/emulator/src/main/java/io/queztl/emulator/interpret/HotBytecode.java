@@ -10,6 +10,7 @@ import io.queztl.emulator.cpu.Shared;
 import io.queztl.emulator.instrumentation.InvalidationReason;
 import io.queztl.emulator.instrumentation.Translation;
 import io.queztl.emulator.jvm.HotSpot;
+import io.queztl.linux.Log;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -71,8 +72,6 @@ final class HotBytecode {
 
     /** Guest instructions in all regions together at most; one costs 1 to 2 KiB in the JVM. */
     private final int budget = Integer.getInteger("queztl.cpu.budget", 400_000);
-
-    private static final System.Logger LOG = System.getLogger(HotBytecode.class.getName());
 
     private final CodeCache codeCache;
     private final Shared shared;
@@ -201,7 +200,9 @@ final class HotBytecode {
     private void failed(Request r, RuntimeException e) {
         shared.sight.failed(r.linear, r.block.physical());
         // Whatever the reason, the interpreter can run it. The count never comes by here again.
-        LOG.log(System.Logger.Level.WARNING, "cannot translate guest code: " + e);
+        Log.warn(
+                HotBytecode.class,
+                "cannot translate guest code: %s; it runs more slowly.".formatted(e));
     }
 
     /** Forced translation takes the two forms in turn. */

@@ -8,6 +8,7 @@ import io.queztl.emulator.instrumentation.InvalidationReason;
 import io.queztl.emulator.instrumentation.Translation;
 import io.queztl.emulator.machinecode.HostCode;
 import io.queztl.emulator.machinecode.HostRegion;
+import io.queztl.linux.Log;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -35,8 +36,6 @@ final class HotMachineCode {
 
     /** An idle Linux wakes more often. */
     private static final int RELEASE_SECONDS = 5;
-
-    private static final System.Logger LOG = System.getLogger(HotMachineCode.class.getName());
 
     private final CodeCache codeCache;
     private final Shared shared;
@@ -83,7 +82,9 @@ final class HotMachineCode {
         } catch (RuntimeException e) {
             shared.sight.failed(c.rip, b.physical());
             // Whatever the reason, the interpreter can run it. The count never comes by here again.
-            LOG.log(System.Logger.Level.WARNING, "cannot translate guest code: " + e);
+            Log.warn(
+                    HotMachineCode.class,
+                    "cannot translate guest code: %s; it runs more slowly.".formatted(e));
         } finally {
             lock.unlock();
         }

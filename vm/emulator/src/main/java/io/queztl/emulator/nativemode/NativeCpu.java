@@ -7,6 +7,7 @@ import io.queztl.emulator.decode.Insn;
 import io.queztl.emulator.mmu.Mmu;
 import io.queztl.emulator.ops.DebugRegisters;
 import io.queztl.linux.LinuxException;
+import io.queztl.linux.Log;
 import io.queztl.machine.cpu.Feature;
 import io.queztl.machine.memory.RamFile;
 import io.queztl.machine.memory.SecondStage;
@@ -53,8 +54,6 @@ public final class NativeCpu implements AutoCloseable {
     private static final long START_NANOS = 20_000_000, MIB_NANOS = 30_000;
 
     private static final long UNUSED_NANOS = 30_000_000_000L;
-
-    private static final System.Logger LOG = System.getLogger(NativeCpu.class.getName());
 
     private final Cpu c;
     private final RamFile ram;
@@ -207,11 +206,11 @@ public final class NativeCpu implements AutoCloseable {
                 attempts.failed(e, System.nanoTime());
                 missedNanos = 0;
                 // Formatting a warning opens files, which fails in a shortage.
-                LOG.log(
-                        always && attempts.isRefused()
-                                ? System.Logger.Level.WARNING
-                                : System.Logger.Level.DEBUG,
-                        "user code cannot run natively: " + e.getMessage());
+                if (always && attempts.isRefused()) {
+                    Log.warn(NativeCpu.class, "user code cannot run natively: " + e.getMessage());
+                } else {
+                    Log.debug(NativeCpu.class, "user code cannot run natively", e);
+                }
             }
         }
         return spaces;

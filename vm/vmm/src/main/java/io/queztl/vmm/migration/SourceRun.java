@@ -1,5 +1,6 @@
 package io.queztl.vmm.migration;
 
+import io.queztl.linux.Log;
 import io.queztl.vmm.builder.MigrationAccess;
 import io.queztl.vmm.builder.Outcome;
 import io.queztl.vmm.builder.VirtualMachine;
@@ -276,7 +277,6 @@ final class SourceRun {
     }
 
     private static void report(Exception e) {
-        System.getLogger(SourceRun.class.getName())
-                .log(System.Logger.Level.WARNING, "migration: " + MigrationException.describe(e));
+        Log.warn(SourceRun.class, "migration: " + MigrationException.describe(e));
     }
 }

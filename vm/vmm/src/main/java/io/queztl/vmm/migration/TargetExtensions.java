@@ -1,5 +1,6 @@
 package io.queztl.vmm.migration;
 
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.util.LinkedHashMap;
@@ -72,10 +73,7 @@ final class TargetExtensions {
             try {
                 event.accept(extension);
             } catch (RuntimeException e) {
-                System.getLogger(TargetExtensions.class.getName())
-                        .log(
-                                System.Logger.Level.WARNING,
-                                "migration: " + MigrationException.describe(e));
+                Log.warn(TargetExtensions.class, "migration: " + MigrationException.describe(e));
             }
         }
     }

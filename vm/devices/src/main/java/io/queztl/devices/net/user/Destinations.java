@@ -116,12 +116,8 @@ final class Destinations {
     void refused(String place) {
         if (told.size() < MOST_TOLD && told.add(place)) {
             listener.accept(
-                    "blocked the guest's access to %s, which no --allow permits%s"
-                            .formatted(
-                                    place,
-                                    told.size() < MOST_TOLD
-                                            ? ""
-                                            : "; further ones are not reported"));
+                    BlockedAccess.line(place)
+                            + (told.size() < MOST_TOLD ? "" : "; further ones are not reported"));
         }
     }
 

@@ -2,6 +2,7 @@ package io.queztl.devices.net.user;
 
 import io.queztl.devices.net.IpAddress;
 import io.queztl.devices.net.PublishedPort;
+import io.queztl.linux.ForeignErrors;
 import io.queztl.linux.PortSharing;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -114,16 +115,15 @@ final class Forwards {
     }
 
     private static String reason(IOException e) {
-        String message = String.valueOf(e.getMessage());
-        if (message.contains("already in use")) {
+        if (ForeignErrors.isAddressInUse(e)) {
             return "it is in use by another program; choose another port";
         }
-        if (message.contains("assign requested address")) {
+        if (ForeignErrors.isForeignAddress(e)) {
             return "this host does not have that address";
         }
-        return message.contains("ermission denied")
+        return ForeignErrors.isPrivilegedPort(e)
                 ? "permission denied; ports from 1024 up need no privileges"
-                : message;
+                : String.valueOf(e.getMessage());
     }
 
     /**

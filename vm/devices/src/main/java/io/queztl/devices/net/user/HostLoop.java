@@ -1,5 +1,6 @@
 package io.queztl.devices.net.user;
 
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.nio.channels.SelectableChannel;
 import java.nio.channels.SelectionKey;
@@ -16,7 +17,6 @@ final class HostLoop {
     /** A deadline that does not come. */
     static final long NEVER = Long.MAX_VALUE;
 
-    private static final System.Logger LOG = System.getLogger(HostLoop.class.getName());
     private static final long NANOS_PER_MILLI = 1_000_000;
     private static final long JOIN_MILLIS = 2_000;
 
@@ -123,7 +123,7 @@ final class HostLoop {
             }
             closeChannels();
         } catch (IOException e) {
-            LOG.log(System.Logger.Level.WARNING, "The user-mode network has stopped.", e);
+            Log.error(HostLoop.class, "the user-mode network has stopped; restart the VM.", e);
         }
     }
 
@@ -183,7 +183,7 @@ final class HostLoop {
     /** Handles an internal error: the packet or event is lost, and the network keeps running. */
     void fault(RuntimeException e) {
         if (faults++ == 0) {
-            LOG.log(System.Logger.Level.WARNING, "Internal error in the user-mode network.", e);
+            Log.error(HostLoop.class, "a bug in the user-mode network; please report it.", e);
         }
     }
 
@@ -197,7 +197,7 @@ final class HostLoop {
         try {
             selector.close();
         } catch (IOException e) {
-            LOG.log(System.Logger.Level.DEBUG, "Cannot close a selector.", e);
+            Log.debug(HostLoop.class, "closing a selector", e);
         }
     }
 

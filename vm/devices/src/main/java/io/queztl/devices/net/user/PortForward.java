@@ -55,38 +55,42 @@ public record PortForward(boolean udp, InetSocketAddress host, int guestPort) {
      */
     public static List<PortForward> parseAll(String text) {
         Matcher m = FORM.matcher(text);
-        try {
-            if (m.matches()) {
-                String address = m.group("address");
-                InetAddress listens =
-                        address == null
-                                ? IpAddress.LOOPBACK_V4.inet()
-                                : IpAddress.host(unbracketed(address));
-                Range guest = Range.parse(m.group("guest"), 1);
-                String hostPorts = m.group("host");
-                Range host = Range.parse(hostPorts == null ? "0" : hostPorts, 0);
-                boolean any = host.last == 0;
-                if (!any && host.size() != guest.size()) {
-                    throw new IllegalArgumentException(
-                            ("'%s' maps %d host ports to %d guest ports; both ranges must have the"
-                                            + " same size.")
-                                    .formatted(text, host.size(), guest.size()));
-                }
-                boolean udp = "udp".equals(m.group("protocol"));
-                List<PortForward> all = new ArrayList<>();
-                for (int i = 0; i < guest.size(); i++) {
-                    InetSocketAddress at = new InetSocketAddress(listens, any ? 0 : host.first + i);
-                    all.add(new PortForward(udp, at, guest.first + i));
-                }
-                return all;
-            }
-        } catch (IllegalArgumentException e) {
-            if (e.getMessage() != null && e.getMessage().endsWith(".")) {
-                throw e;
-            }
-            // Said below.
+        if (!m.matches()) {
+            throw malformed(text);
         }
-        throw new IllegalArgumentException(
+        InetAddress listens;
+        Range guest;
+        Range host;
+        try {
+            String address = m.group("address");
+            listens =
+                    address == null
+                            ? IpAddress.LOOPBACK_V4.inet()
+                            : IpAddress.host(unbracketed(address));
+            guest = Range.parse(m.group("guest"), 1);
+            String hostPorts = m.group("host");
+            host = Range.parse(hostPorts == null ? "0" : hostPorts, 0);
+        } catch (IllegalArgumentException e) {
+            throw malformed(text);
+        }
+        boolean any = host.last == 0;
+        if (!any && host.size() != guest.size()) {
+            throw new IllegalArgumentException(
+                    ("'%s' maps %d host ports to %d guest ports; both ranges must have the"
+                                    + " same size.")
+                            .formatted(text, host.size(), guest.size()));
+        }
+        boolean udp = "udp".equals(m.group("protocol"));
+        List<PortForward> all = new ArrayList<>();
+        for (int i = 0; i < guest.size(); i++) {
+            InetSocketAddress at = new InetSocketAddress(listens, any ? 0 : host.first + i);
+            all.add(new PortForward(udp, at, guest.first + i));
+        }
+        return all;
+    }
+
+    private static IllegalArgumentException malformed(String text) {
+        return new IllegalArgumentException(
                 "a forwarded port must be %s, such as 8080:80, not '%s'.".formatted(SYNTAX, text));
     }
 

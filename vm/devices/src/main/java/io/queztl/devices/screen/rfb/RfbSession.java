@@ -4,6 +4,7 @@ import io.queztl.devices.screen.Area;
 import io.queztl.devices.screen.Screen;
 import io.queztl.devices.screen.ScreenInput;
 import io.queztl.devices.screen.View;
+import io.queztl.linux.Log;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
 import java.io.DataInputStream;
@@ -21,7 +22,6 @@ import org.jspecify.annotations.Nullable;
  * allocated by a length that has more than 16 bits.
  */
 public final class RfbSession {
-    private static final System.Logger LOG = System.getLogger(RfbSession.class.getName());
     private static final int BUFFER = 1 << 16;
 
     private final DataInputStream in;
@@ -117,7 +117,7 @@ public final class RfbSession {
         try (in) {
             sender.run();
         } catch (IOException | InterruptedException e) {
-            LOG.log(System.Logger.Level.DEBUG, "updates of a viewer have ended", e);
+            Log.debug(RfbSession.class, "the updates of a viewer", e);
         }
     }
 }
