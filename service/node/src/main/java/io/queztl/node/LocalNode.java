@@ -27,7 +27,6 @@ import io.queztl.api.spec.Restart;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
-import io.queztl.linux.Log;
 import io.queztl.node.migration.LocalMigrations;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.Restarts;
@@ -377,7 +376,14 @@ public final class LocalNode implements Node {
         watch.running();
         watch.requireNotLeft();
         // A runner that was still starting has marked the VM as wanted again.
-        suppressRestart(vm);
+        if (suppressRestart(vm) instanceof Exception e) {
+            vm.warn(
+                    LocalNode.class,
+                    "cannot record the stop",
+                    e,
+                    "its restart policy may start it again; check the data folder's"
+                            + " disk, and stop it again");
+        }
         if (needsLease(vm)) {
             try {
                 ensureDaemon();
@@ -389,21 +395,13 @@ public final class LocalNode implements Node {
         return active;
     }
 
-    private void suppressRestart(StoredVm vm) {
+    /** Returns why the stop could not be recorded, or null. A full disk must not prevent it. */
+    private @Nullable Exception suppressRestart(StoredVm vm) {
         try {
             store().change(vm, metadata -> metadata.wanted(false));
+            return vm.metadataDamage() instanceof String damage ? new IOException(damage) : null;
         } catch (CommandException e) {
-            // A full disk must not prevent a stop.
-            if (vm.metadataDamage() != null || !vm.metadata().restart().equals(Restart.NO)) {
-                vm.warn(
-                        LocalNode.class,
-                        "cannot record the stop",
-                        e,
-                        "its restart policy may start it again; check the data folder's"
-                                + " disk, and stop it again");
-            } else {
-                Log.debug(LocalNode.class, "the record of a stop", e);
-            }
+            return vm.metadata().restart().equals(Restart.NO) ? null : e;
         }
     }
 

@@ -19,6 +19,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class SyncWarningsTest {
+    private static final String SPEC =
+            "{\"version\":1,\"guest\":{\"kind\":\"image\",\"image\":\"db\"}}";
+
     @TempDir Path folder;
 
     private LocalNode node() {
@@ -35,7 +38,7 @@ class SyncWarningsTest {
 
     private StoredVm create() {
         VmStore store = node().store();
-        return store.name(store.create(VmMetadata.now(Restart.NO), "{\"version\":1}"), "db");
+        return store.name(store.create(VmMetadata.now(Restart.NO), SPEC), "db");
     }
 
     private String warning(StoredVm vm) {

@@ -202,7 +202,15 @@ class WallsTest {
                 found.add(String.valueOf(source.getFileName()));
             }
         }
-        assertThat(found).containsExactly("ForeignErrors.java");
+        // MemberErrors only avoids repeating a word. The other two read the JDK's texts for
+        // downloads.
+        assertThat(found)
+                .contains("ForeignErrors.java")
+                .isSubsetOf(
+                        "ForeignErrors.java",
+                        "MemberErrors.java",
+                        "DiskSpace.java",
+                        "WebSettings.java");
     }
 
     /** Trimming a final period, and comparing with the last failure to log it once, are allowed. */
@@ -273,6 +281,7 @@ class WallsTest {
     private static List<Path> sources() throws IOException {
         try (Stream<Path> all = Files.walk(CHECKOUT)) {
             return all.filter(file -> file.toString().contains("/src/main/java/"))
+                    .filter(file -> !file.startsWith(CHECKOUT.resolve("target")))
                     .filter(file -> !file.startsWith(CHECKOUT.resolve("testing/testkit")))
                     .filter(file -> file.toString().endsWith(".java"))
                     .toList();
