@@ -127,11 +127,10 @@ public final class DataMap {
 
     private static void warn(Path file, Exception e) {
         if (!(e instanceof NoSuchFileException)) { // else it was deleted meanwhile
-            System.getLogger(DataMap.class.getName())
-                    .log(
-                            System.Logger.Level.WARNING,
-                            "cannot write %s: %s; snapshots and copies of %s will be slow"
-                                    .formatted(beside(file), Reasons.of(e), file.getFileName()));
+            Log.warn(
+                    DataMap.class,
+                    "cannot write %s: %s; snapshots and copies of %s will be slow"
+                            .formatted(beside(file), Reasons.of(e), file.getFileName()));
         }
     }
 

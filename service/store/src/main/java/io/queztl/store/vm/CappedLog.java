@@ -2,6 +2,7 @@ package io.queztl.store.vm;
 
 import io.queztl.linux.HostFile;
 import io.queztl.linux.LinuxException;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Path;
@@ -68,12 +69,11 @@ public final class CappedLog {
     }
 
     private static void warnUncapped(Path log) {
-        System.getLogger(CappedLog.class.getName())
-                .log(
-                        System.Logger.Level.WARNING,
-                        ("cannot limit the size of %s: its file system does not support holes;"
-                                        + " truncate the file when it gets too large")
-                                .formatted(log));
+        Log.warn(
+                CappedLog.class,
+                ("cannot limit the size of %s: its file system does not support holes;"
+                                + " truncate the file when it gets too large")
+                        .formatted(log));
     }
 
     private static void shortenMarks(Path log) {

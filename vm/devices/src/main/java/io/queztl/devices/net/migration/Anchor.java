@@ -1,6 +1,7 @@
 package io.queztl.devices.net.migration;
 
 import io.queztl.linux.ListenAddress;
+import io.queztl.linux.Log;
 import io.queztl.linux.PendingConnections;
 import java.io.IOException;
 import java.net.BindException;
@@ -68,12 +69,11 @@ final class Anchor implements AutoCloseable {
         try {
             return ListenAddress.of(host);
         } catch (UnknownHostException e) {
-            System.getLogger(Anchor.class.getName())
-                    .log(
-                            System.Logger.Level.WARNING,
-                            ("cannot resolve this node's name '%s'; the relay for the VM's"
-                                            + " connections listens on all interfaces")
-                                    .formatted(host));
+            Log.warn(
+                    Anchor.class,
+                    ("cannot resolve this node's name '%s'; the relay for the VM's"
+                                    + " connections listens on all interfaces")
+                            .formatted(host));
             return null;
         }
     }

@@ -1,5 +1,6 @@
 package io.queztl.devices.net.user;
 
+import io.queztl.linux.Log;
 import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.io.InputStream;
@@ -80,11 +81,10 @@ final class WatchedFile {
 
     private void warn(IOException e) {
         String effect = wasRead ? "uses its last content" : "works without it";
-        System.getLogger(WatchedFile.class.getName())
-                .log(
-                        System.Logger.Level.WARNING,
-                        "cannot read the host's %s: %s; the VM's DNS server %s until it is readable"
-                                .formatted(path, Reasons.of(e), effect));
+        Log.warn(
+                WatchedFile.class,
+                "cannot read the host's %s: %s; the VM's DNS server %s until it is readable"
+                        .formatted(path, Reasons.of(e), effect));
     }
 
     /** Has it read again at the next check, changed or not. */
