@@ -135,7 +135,7 @@ class DefaultNetworkTest extends DockerFixture {
     void containerBeyondTheNetworksLimit_runsWithoutAnAddressThere() throws Exception {
         Home home = new Home(Map.copyOf(own.builder().environment()));
         Path ports = NetworkFolders.of(home).folder(NetworkInfo.DEFAULT);
-        done("run", "--rm", image, "true");
+        done("run", "--rm", image, "sh", "-c", ":");
         List<ServerSocketChannel> members = new ArrayList<>();
         try {
             for (int i = 0; i < 70; i++) {
@@ -143,7 +143,8 @@ class DefaultNetworkTest extends DockerFixture {
                         ServerSocketChannel.open(StandardProtocolFamily.UNIX)
                                 .bind(UnixDomainSocketAddress.of(ports.resolve(i + ".port"))));
             }
-            assertThat(done("run", "--name", "late", image, "echo", "up")).isEqualTo("up\n");
+            assertThat(done("run", "--name", "late", image, "sh", "-c", "echo up"))
+                    .isEqualTo("up\n");
             assertThat(done("inspect", "-f", "{{json .NetworkSettings.Networks}}", "late"))
                     .doesNotContain("\"bridge\"");
         } finally {
