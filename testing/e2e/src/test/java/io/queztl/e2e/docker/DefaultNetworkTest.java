@@ -7,6 +7,8 @@ import io.queztl.base.files.Home;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.RawHttp;
 import io.queztl.store.network.NetworkFolders;
+import io.queztl.store.vm.StoredDefinition;
+import io.queztl.store.vm.VmStore;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.ServerSocketChannel;
@@ -145,8 +147,8 @@ class DefaultNetworkTest extends DockerFixture {
             }
             assertThat(done("run", "--name", "late", image, "sh", "-c", "echo up"))
                     .isEqualTo("up\n");
-            assertThat(done("inspect", "-f", "{{json .NetworkSettings.Networks}}", "late"))
-                    .doesNotContain("\"bridge\"");
+            assertThat(StoredDefinition.read(VmStore.of(home).get("late"), home).spec().networks())
+                    .isEmpty();
         } finally {
             for (ServerSocketChannel member : members) {
                 member.close();
