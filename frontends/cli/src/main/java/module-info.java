@@ -16,6 +16,7 @@ module io.queztl.cli {
     requires io.queztl.node;
     requires io.queztl.runner;
     requires info.picocli;
+    requires org.apache.commons.compress;
 
     // Only the command "daemon" has a provider on its module path.
     uses DaemonService;

@@ -3,6 +3,8 @@ package io.queztl.cli;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.Redaction;
+import io.queztl.base.Secret;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.access.AuditCommand;
@@ -226,7 +228,10 @@ public final class Cli extends CommandGroup {
             return io.fail(
                     ErrorCode.INVALID_ARGUMENT,
                     "%s%s see '%s --help'."
-                            .formatted(errorText(e), meant == null ? ";" : "; " + meant, command));
+                            .formatted(
+                                    withoutSecrets(command, errorText(e)),
+                                    meant == null ? ";" : "; " + meant,
+                                    command));
         });
         line.setExecutionExceptionHandler((e, command, result) -> Failures.report(io, e));
         // An argument that starts with @ is not a file of further arguments.
@@ -306,6 +311,13 @@ public final class Cli extends CommandGroup {
                 RunArguments.arrange(
                         run.getCommandSpec(), List.of(arguments).subList(1, arguments.length)));
         return translated.toArray(String[]::new);
+    }
+
+    /** Where a command takes a secret, any long argument that is out of place may be one. */
+    private static String withoutSecrets(String command, String error) {
+        return command.matches("queztl (remote add|cluster (join|serve)|token .*)")
+                ? error.replaceAll("(?<=['=])[^\\s'-][^\\s']{15,}", Secret.HIDDEN)
+                : Redaction.apply(error);
     }
 
     /** Turns picocli's message into the start of an error message. */

@@ -4,6 +4,7 @@ import io.queztl.api.access.AccessService;
 import io.queztl.api.access.TokenInfo;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.Secret;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
@@ -14,7 +15,6 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.MessageDigest;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -37,14 +37,14 @@ final class Access {
     /** Browsers cannot set the headers of a WebSocket, so they send the token as a subprotocol. */
     private static final String PROTOCOL = "token.";
 
-    private final String token;
+    private final Secret token;
     private final AccessStore store;
     private final Auditor auditor;
     private final LoginCode loginCode;
 
-    private Access(String token, AccessStore store) {
+    private Access(Secret token, AccessStore store) {
         this.store = store;
-        auditor = new Auditor(store.log());
+        auditor = new Auditor(store.log(), word -> token.equals(word) || store.find(word) != null);
         loginCode = new LoginCode(store);
         this.token = token;
     }
@@ -63,10 +63,10 @@ final class Access {
                 if (Files.isDirectory(file)) {
                     FileTrees.deleteQuietly(file);
                 }
-                DurableFiles.write(file, AccessStore.newSecret() + "\n");
+                DurableFiles.write(file, AccessStore.newSecret().reveal() + "\n");
             }
 
-            return new Access(Files.readString(file).strip(), new AccessStore(home));
+            return new Access(Secret.of(Files.readString(file).strip()), new AccessStore(home));
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
@@ -75,12 +75,12 @@ final class Access {
         }
     }
 
-    String token() {
+    Secret token() {
         return token;
     }
 
     /** A caller with a named token must not get the node's own, which cannot be revoked. */
-    String secretOf(Exchange exchange) {
+    Secret secretOf(Exchange exchange) {
         return exchange.caller().token() == null
                 ? token
                 : Objects.requireNonNull(given(exchange.request()));
@@ -101,7 +101,7 @@ final class Access {
     /** Returns a token for the {@link LoginCode} that a request has in place of one. */
     AccessService.NewToken logIn(Exchange exchange)
             throws Problem, IOException, InterruptedException {
-        if (given(exchange.request()) instanceof String code
+        if (given(exchange.request()) instanceof Secret code
                 && loginCode.redeem(code) instanceof AccessService.NewToken made) {
             auditor.done(exchange.caller(), "access.login", made.token().name());
             return made;
@@ -120,8 +120,8 @@ final class Access {
             return Caller.LOCAL;
         }
         String from = String.valueOf(Request.getRemoteAddr(request));
-        String secret = given(request);
-        if (isToken(secret)) {
+        Secret secret = given(request);
+        if (token.equals(secret)) {
             return Caller.owner(from);
         }
         return secret != null && store.find(secret) instanceof TokenInfo named
@@ -135,7 +135,7 @@ final class Access {
 
     /** Closes the connection of a request or a WebSocket that outlasts its named token. */
     void watch(Exchange exchange) {
-        String secret = given(exchange.request());
+        Secret secret = given(exchange.request());
         if (secret == null || exchange.caller().token() == null) {
             return;
         }
@@ -152,7 +152,7 @@ final class Access {
                 });
     }
 
-    private void closeWithToken(EndPoint socket, String secret) {
+    private void closeWithToken(EndPoint socket, Secret secret) {
         try {
             do {
                 Thread.sleep(RECHECK);
@@ -165,24 +165,17 @@ final class Access {
         }
     }
 
-    private static @Nullable String given(Request request) {
+    private static @Nullable Secret given(Request request) {
         String header = request.getHeaders().get(HttpHeader.AUTHORIZATION);
         if (header != null && header.startsWith(BEARER)) {
-            return header.substring(BEARER.length());
+            return Secret.of(header.substring(BEARER.length()));
         }
         List<String> protocols =
                 request.getHeaders().getCSV(HttpHeader.SEC_WEBSOCKET_SUBPROTOCOL, false);
         return protocols.stream()
                 .filter(name -> name.startsWith(PROTOCOL))
-                .map(name -> name.substring(PROTOCOL.length()))
+                .map(name -> Secret.of(name.substring(PROTOCOL.length())))
                 .findFirst()
                 .orElse(null);
-    }
-
-    private boolean isToken(@Nullable String text) {
-        return text != null
-                && MessageDigest.isEqual(
-                        text.getBytes(StandardCharsets.UTF_8),
-                        token.getBytes(StandardCharsets.UTF_8));
     }
 }

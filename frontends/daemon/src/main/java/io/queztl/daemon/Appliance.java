@@ -7,6 +7,7 @@ import io.queztl.api.cluster.ClusterService;
 import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.cluster.NodeName;
 import io.queztl.base.CommandException;
+import io.queztl.base.Secret;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.NodeLog;
@@ -164,8 +165,8 @@ final class Appliance {
         line.accept("Fingerprint", fingerprint);
         // A member without a quorum may not know its cluster's tokens.
         if ((state.equals(ApplianceStatus.READY) || !MemberFile.exists(home))
-                && access.loginCode().offer() instanceof String code) {
-            line.accept("Login code", code);
+                && access.loginCode().offer() instanceof Secret code) {
+            line.accept("Login code", code.reveal());
         }
         line.accept(
                 "KVM",

@@ -2,6 +2,8 @@ package io.queztl.daemon;
 
 import io.queztl.api.access.AuditEntry;
 import io.queztl.api.access.AuditEntry.Result;
+import io.queztl.base.Redaction;
+import io.queztl.base.Secret;
 import io.queztl.linux.Log;
 import io.queztl.store.access.AuditLog;
 import java.io.IOException;
@@ -10,6 +12,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -19,16 +22,25 @@ final class Auditor {
     static final int MAX_REFUSALS = 500;
 
     private static final int MAX_CHARACTERS = 500;
+    private static final int MAX_SEARCHED = 8192;
     private static final Pattern CONTROL = Pattern.compile("[\\p{Cc}\\p{Cf}\\p{Cs}\\p{Zl}\\p{Zp}]");
 
+    /** The form of all tokens, including those of seeds. */
+    private static final Pattern TOKEN = Pattern.compile("\\p{Alnum}{32,128}");
+
     private final AuditLog log;
+    private final Predicate<Secret> isToken;
 
     // guarded by this
     private final Map<String, Integer> refusals = new HashMap<>();
     private long hourBegun = System.nanoTime();
 
-    Auditor(AuditLog log) {
+    /**
+     * @param isToken recognizes a token that a client has put where a name or an argument belongs
+     */
+    Auditor(AuditLog log, Predicate<Secret> isToken) {
         this.log = log;
+        this.isToken = isToken;
     }
 
     void done(Caller caller, String action, String subject) {
@@ -78,9 +90,9 @@ final class Auditor {
                         caller.name(),
                         caller.from(),
                         action,
-                        printable(subject),
+                        printable(withoutSecrets(subject)),
                         result,
-                        message == null ? null : printable(message),
+                        message == null ? null : printable(withoutSecrets(message)),
                         null);
         try {
             log.append(entry);
@@ -91,6 +103,14 @@ final class Auditor {
                     "cannot write the audit log (%s): %s".formatted(e.getMessage(), entry),
                     null);
         }
+    }
+
+    private String withoutSecrets(String text) {
+        // Only the start is recorded, so a long text must not cost much.
+        String start = text.substring(0, Math.min(text.length(), MAX_SEARCHED));
+        return TOKEN.matcher(Redaction.apply(start))
+                .replaceAll(word ->
+                        isToken.test(Secret.of(word.group())) ? Secret.HIDDEN : word.group());
     }
 
     /** Spells out what could break a line, reorder it or control a terminal. */

@@ -7,6 +7,7 @@ import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.cluster.NodeInfo;
 import io.queztl.api.spec.AcceleratorChoice;
+import io.queztl.base.Secret;
 import io.queztl.base.json.JsonObject;
 import io.queztl.base.json.RecordJson;
 import java.io.IOException;
@@ -94,9 +95,9 @@ final class ClusterRoutes {
                                 "validSeconds", 1, Integer.MAX_VALUE, TOKEN_VALIDITY.toSeconds()));
         body.finish();
         Instant expires = Instant.now().plus(validity).truncatedTo(ChronoUnit.SECONDS);
-        String token = exchange.node().cluster().token(validity);
+        Secret token = exchange.node().cluster().token(validity);
         exchange.header("Cache-Control", "no-store");
-        exchange.json(201, Map.of("token", token, "expires", expires.toString()));
+        exchange.json(201, Map.of("token", token.reveal(), "expires", expires.toString()));
     }
 
     private void label(Exchange exchange) throws Problem, IOException, InterruptedException {

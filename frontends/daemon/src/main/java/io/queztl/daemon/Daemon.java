@@ -174,7 +174,11 @@ public final class Daemon implements DaemonService {
                 exchange ->
                         exchange.json(
                                 200,
-                                Map.of("url", listeners.url() + "#" + access.secretOf(exchange))));
+                                Map.of(
+                                        "url",
+                                        listeners.url()
+                                                + "#"
+                                                + access.secretOf(exchange).reveal())));
         DockerService docker =
                 DockerService.open(node, new PeerEngines(part, cluster.node()), folder(socket));
         part.offer(docker.engine());

@@ -80,7 +80,7 @@ final class Guard {
             permissions.check(caller, call);
             Object result = invoke(target, method, call.arguments().toArray());
             if (audited) {
-                auditor.done(caller, call.action(), call.subject(subject, result));
+                auditor.done(caller, call.action(), ServiceCall.subject(subject, result));
             }
             return result;
         } catch (Exception e) {

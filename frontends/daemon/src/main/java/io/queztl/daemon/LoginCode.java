@@ -3,9 +3,8 @@ package io.queztl.daemon;
 import io.queztl.api.access.AccessService;
 import io.queztl.api.access.Role;
 import io.queztl.api.access.TokenInfo;
+import io.queztl.base.Secret;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
 import java.security.SecureRandom;
 import java.time.Instant;
 import java.util.List;
@@ -24,23 +23,24 @@ final class LoginCode {
     private static final int LENGTH = 16;
 
     private final AccessService store;
-    private @Nullable String code; // guarded by this
+    private @Nullable Secret code; // guarded by this
 
     LoginCode(AccessService store) {
         this.store = store;
     }
 
     /** Returns the code, which is created if there is none; null if an admin has a token. */
-    synchronized @Nullable String offer() {
+    synchronized @Nullable Secret offer() {
         if (hasAdmin()) {
             code = null;
         } else if (code == null) {
             code =
-                    new SecureRandom()
-                            .ints(LENGTH, 0, ALPHABET.length())
-                            .mapToObj(i -> ALPHABET.substring(i, i + 1))
-                            .collect(Collectors.joining())
-                            .replaceAll("(....)(?=.)", "$1-");
+                    Secret.of(
+                            new SecureRandom()
+                                    .ints(LENGTH, 0, ALPHABET.length())
+                                    .mapToObj(i -> ALPHABET.substring(i, i + 1))
+                                    .collect(Collectors.joining())
+                                    .replaceAll("(....)(?=.)", "$1-"));
         }
         return code;
     }
@@ -51,9 +51,9 @@ final class LoginCode {
     }
 
     /** Returns a new token; null if the code is wrong. */
-    synchronized AccessService.@Nullable NewToken redeem(String given)
+    synchronized AccessService.@Nullable NewToken redeem(Secret given)
             throws IOException, InterruptedException {
-        if (code == null || !MessageDigest.isEqual(plain(code), plain(given)) || hasAdmin()) {
+        if (code == null || !plain(code).equals(plain(given)) || hasAdmin()) {
             return null;
         }
         AccessService.NewToken token =
@@ -72,7 +72,7 @@ final class LoginCode {
         return name;
     }
 
-    private static byte[] plain(String code) {
-        return code.replace("-", "").toUpperCase(Locale.ROOT).getBytes(StandardCharsets.UTF_8);
+    private static Secret plain(Secret code) {
+        return Secret.of(code.reveal().replace("-", "").toUpperCase(Locale.ROOT));
     }
 }

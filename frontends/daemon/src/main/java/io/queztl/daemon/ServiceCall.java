@@ -19,6 +19,7 @@ import io.queztl.vmm.config.Membership;
 import java.lang.reflect.Method;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -57,14 +58,13 @@ record ServiceCall(String action, List<@Nullable Object> arguments) {
     }
 
     /**
-     * Describes the arguments. Only listed types appear, so variables, input and credentials do
-     * not.
+     * Describes the arguments: names, which are strings, and the types that {@link #describe}
+     * lists. So variables, input and a {@code Secret} do not appear.
      *
      * @param names replaces the id of a VM by its name
      */
     String subject(UnaryOperator<String> names) {
         return arguments.stream()
-                .skip(action.equals("cluster.join") ? 1 : 0)
                 .map(each -> each instanceof String text ? names.apply(text) : describe(each))
                 .filter(text -> !text.isEmpty())
                 .collect(Collectors.joining(" "));
@@ -92,24 +92,28 @@ record ServiceCall(String action, List<@Nullable Object> arguments) {
                             .replaceAll("\\w+=(null|\\[])(, )?|DeviceSet", "")
                             .replace(", ]", "]")
                             .replaceAll("^\\w+\\[|]$", "");
-            case Map<?, ?> labels when !labels.isEmpty() -> labels.toString();
-            case List<?> names when !names.isEmpty() -> names.toString();
+            case Map<?, ?> labels when !labels.isEmpty() && areNames(labels.values()) ->
+                    labels.toString();
+            case List<?> names when !names.isEmpty() && areNames(names) -> names.toString();
             case Role _, Path _, Long _, ImageReference _, BackupPlace _ ->
                     String.valueOf(argument);
             case null, default -> "";
         };
     }
 
-    /** Adds the name of what the call has created to its subject. */
-    String subject(String before, @Nullable Object result) {
+    private static boolean areNames(Collection<?> values) {
+        return values.stream().allMatch(String.class::isInstance);
+    }
+
+    /** Adds the name of what a call has created or chosen to its subject. */
+    static String subject(String before, @Nullable Object result) {
         String made =
                 switch (result) {
                     case VmInfo vm -> vm.name();
                     case Operation.Taken snapshot -> snapshot.name();
                     case BackupInfo backup -> backup.name();
-                    case String vm when action.matches("vm\\.run|\\w+\\.restore") -> vm;
-                    case List<?> names when action.matches("snapshot\\.fork|backup\\.prune") ->
-                            names.toString();
+                    case String name -> name;
+                    case List<?> names when areNames(names) -> names.toString();
                     case null, default -> "";
                 };
         return made.isEmpty() || (" " + before + " ").contains(" " + made + " ")

@@ -45,7 +45,7 @@ class ClusterRoutesTest {
     @BeforeEach
     void start() throws Exception {
         Access access = Access.of(new Home(Map.of("XDG_DATA_HOME", folder.toString())));
-        token = access.token();
+        token = access.token().reveal();
         LocalNode local = new LocalNode(new Home(Map.of("XDG_DATA_HOME", folder.toString())));
         connector.setHost("127.0.0.1");
         ConnectionGate.addTo(connector);

@@ -19,6 +19,7 @@ import io.queztl.api.cluster.NodeInfo;
 import io.queztl.api.cluster.SettingInfo;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.Secret;
 import io.queztl.base.json.RecordJson;
 import java.lang.reflect.Proxy;
 import java.util.Arrays;
@@ -76,7 +77,7 @@ final class FakeCluster implements MigrationService {
                         ClusterService.class,
                         (method, arguments) ->
                                 switch (method) {
-                                    case "token" -> "t-" + arguments[0];
+                                    case "token" -> Secret.of("t-" + arguments[0]);
                                     case "settings" -> List.of(SETTING);
                                     case "setting", "configure" ->
                                             record(method, arguments, SETTING);

@@ -2,7 +2,10 @@ package io.queztl.base;
 
 import org.jspecify.annotations.Nullable;
 
-/** An operation has failed: an error code, and a message for the user. */
+/**
+ * An operation has failed: an error code, and a message for the user. The message passes {@link
+ * Redaction}, since it often quotes an argument.
+ */
 public final class CommandException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
@@ -11,13 +14,13 @@ public final class CommandException extends RuntimeException {
 
     /** The message says what failed, where, and what to do. */
     public CommandException(ErrorCode code, String message) {
-        super(message);
+        super(Redaction.apply(message));
         this.code = code;
     }
 
     /** A failure that another exception caused. */
     public CommandException(ErrorCode code, String message, Throwable cause) {
-        super(message, cause);
+        super(Redaction.apply(message), cause);
         this.code = code;
     }
 

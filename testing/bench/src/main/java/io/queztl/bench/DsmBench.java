@@ -74,7 +74,7 @@ final class DsmBench {
                             .redirectError(ProcessBuilder.Redirect.INHERIT)
                             .start();
             try (OutputStream in = second.getOutputStream()) {
-                in.write(key.encode().getBytes(StandardCharsets.UTF_8));
+                in.write(key.encode().reveal().getBytes(StandardCharsets.UTF_8));
             }
             try (DsmNode node =
                     new DsmNode(

@@ -1,6 +1,7 @@
 package io.queztl.bench;
 
 import io.queztl.api.spec.NodeLayout.Transport;
+import io.queztl.base.Secret;
 import io.queztl.base.tls.Identity;
 import io.queztl.base.tls.MutualTls;
 import io.queztl.base.tls.TlsConnection;
@@ -132,7 +133,10 @@ final class DsmNode implements TlbOwner, AutoCloseable {
         MutualTls key =
                 MutualTls.shared(
                         Identity.decode(
-                                new String(System.in.readAllBytes(), StandardCharsets.UTF_8)));
+                                Secret.of(
+                                        new String(
+                                                System.in.readAllBytes(),
+                                                StandardCharsets.UTF_8))));
         InetSocketAddress first =
                 new InetSocketAddress(
                         InetAddress.getLoopbackAddress(), Integer.parseInt(arguments[0]));

@@ -3,6 +3,7 @@ package io.queztl.cli.access;
 import io.queztl.api.access.Role;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.Secret;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.CommandGroup;
@@ -102,11 +103,11 @@ public final class RemoteCommands extends CommandGroup {
                     new Remote(
                             (address.contains("://") ? "" : "https://")
                                     + address.replaceFirst("/$", ""),
-                            token == null ? readToken() : token,
+                            Secret.of(token == null ? readToken() : token),
                             fingerprint == null
                                     ? null
                                     : fingerprint.replace(":", "").toLowerCase(Locale.ROOT));
-            if (remote.token().matches(LOGIN_CODE)) {
+            if (remote.token().reveal().matches(LOGIN_CODE)) {
                 remote =
                         new Remote(
                                 remote.url(),

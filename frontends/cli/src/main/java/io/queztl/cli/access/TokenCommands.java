@@ -81,7 +81,8 @@ public final class TokenCommands extends CommandGroup {
                     .println(
                             Nodes.service(home, AccessService.class)
                                     .createToken(name, Role.parse(role), validity())
-                                    .secret());
+                                    .secret()
+                                    .reveal());
             return ExitStatus.OK;
         }
 

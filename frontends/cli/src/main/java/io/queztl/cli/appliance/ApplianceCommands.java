@@ -8,11 +8,13 @@ import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.cluster.NodeInfo;
 import io.queztl.api.rpc.RpcJson;
 import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.CommandGroup;
 import io.queztl.cli.common.Table;
+import io.queztl.cli.report.ReportFile;
 import io.queztl.node.Nodes;
 import io.queztl.node.appliance.RollingUpdate;
 import io.queztl.node.appliance.Seed;
@@ -21,9 +23,9 @@ import io.queztl.runner.ExitStatus;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.List;
 import java.util.concurrent.Callable;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -60,7 +62,10 @@ public final class ApplianceCommands extends CommandGroup {
         for (String name : ApplianceService.MAINTENANCE) {
             line.addSubcommand(
                     name,
-                    new CommandLine(all.new Maintain(name))
+                    new CommandLine(
+                                    name.equals("doctor")
+                                            ? all.new Diagnose()
+                                            : all.new Maintain(name))
                             .setCommandName(name)
                             .setUnmatchedOptionsArePositionalParams(true));
         }
@@ -200,7 +205,7 @@ public final class ApplianceCommands extends CommandGroup {
     @Command(
             description = "Runs 'queztl ${COMMAND-NAME}' on a node, without a terminal.",
             mixinStandardHelpOptions = true)
-    final class Maintain implements Callable<Integer> {
+    class Maintain implements Callable<Integer> {
         private final String name;
 
         @Option(
@@ -218,14 +223,60 @@ public final class ApplianceCommands extends CommandGroup {
 
         @Override
         public Integer call() throws IOException, InterruptedException {
-            CommandOutput result =
-                    systems()
-                            .maintain(
-                                    node,
-                                    Stream.concat(Stream.of(name), arguments.stream()).toList());
+            CommandOutput result = run();
             result.output().lines().forEach(io.lines()::println);
             result.errors().lines().forEach(io.err()::println);
             return result.status();
+        }
+
+        CommandOutput run(String... options) throws IOException, InterruptedException {
+            List<String> all = new ArrayList<>(List.of(name));
+            all.addAll(List.of(options));
+            all.addAll(arguments);
+            return systems().maintain(node, all);
+        }
+    }
+
+    /** Writes a node's report on this host, since an appliance's files cannot be fetched. */
+    final class Diagnose extends Maintain {
+        @Option(
+                names = "--report",
+                arity = "0..1",
+                paramLabel = "FILE",
+                description = ReportFile.HELP)
+        private @Nullable String report;
+
+        Diagnose() {
+            super("doctor");
+        }
+
+        @Override
+        public Integer call() throws IOException, InterruptedException {
+            if (report == null) {
+                return super.call();
+            }
+            ReportFile file = new ReportFile(report, io);
+            CommandOutput result = run("--report-as-base64");
+            if (result.status() == ErrorCode.INVALID_ARGUMENT.exitStatus()) {
+                throw CommandException.usage(
+                        "the node cannot write a report; leave out other arguments, or update it.");
+            }
+            result.errors().lines().forEach(io.err()::println);
+            if (result.status() == ExitStatus.OK) {
+                file.write(decoded(result.output()));
+            }
+            return result.status();
+        }
+
+        private static byte[] decoded(String output) {
+            try {
+                return Base64.getDecoder().decode(output.strip());
+            } catch (IllegalArgumentException e) {
+                throw new CommandException(
+                        ErrorCode.UNAVAILABLE,
+                        "the node's report is incomplete; send 'queztl appliance log' instead.",
+                        e);
+            }
         }
     }
 

@@ -4,6 +4,7 @@ import io.queztl.api.cluster.ClusterService;
 import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.cluster.NodeInfo;
 import io.queztl.base.CommandException;
+import io.queztl.base.Secret;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.Durations;
 import io.queztl.base.process.HostIo;
@@ -123,7 +124,7 @@ public final class ClusterCommands extends CommandGroup {
                         "invalid duration '%s' for --expires; expected one such as 10m or 24h."
                                 .formatted(expires));
             }
-            io.lines().println(ofMember(home).token(validity));
+            io.lines().println(ofMember(home).token(validity).reveal());
             return ExitStatus.OK;
         }
     }
@@ -158,7 +159,7 @@ public final class ClusterCommands extends CommandGroup {
             ClusterStatus status =
                     service(home)
                             .join(
-                                    token.equals("-") ? readLine() : token,
+                                    Secret.of(token.equals("-") ? readLine() : token),
                                     node.name,
                                     node.address(),
                                     line -> io.err().println("queztl: " + line));

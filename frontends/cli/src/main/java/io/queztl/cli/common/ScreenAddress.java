@@ -26,6 +26,6 @@ public final class ScreenAddress {
     public static @Nullable String vnc(Operation.DisplayState state) {
         return state.password() == null
                 ? state.vnc()
-                : state.vnc() + " password " + state.password();
+                : state.vnc() + " password " + state.password().reveal();
     }
 }

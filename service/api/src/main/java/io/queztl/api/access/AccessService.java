@@ -1,5 +1,6 @@
 package io.queztl.api.access;
 
+import io.queztl.base.Secret;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -17,7 +18,7 @@ public interface AccessService {
     int MAX_ENTRIES = 10_000;
 
     /** A new token. Its secret is not stored. */
-    record NewToken(String secret, TokenInfo token) {}
+    record NewToken(Secret secret, TokenInfo token) {}
 
     /**
      * The end of the audit log.

@@ -2,6 +2,7 @@ package io.queztl.api.access;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.Secret;
 import io.queztl.linux.Sha256;
 import java.time.Instant;
 import java.util.Collection;
@@ -23,8 +24,8 @@ public record TokenInfo(
     }
 
     /** Returns what nodes store in place of a secret. */
-    public static String hash(String secret) {
-        return Sha256.hex(secret);
+    public static String hash(Secret secret) {
+        return Sha256.hex(secret.reveal());
     }
 
     /** Returns whether it admits a client at some time. */

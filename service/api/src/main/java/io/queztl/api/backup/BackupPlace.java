@@ -1,6 +1,7 @@
 package io.queztl.api.backup;
 
 import io.queztl.base.CommandException;
+import io.queztl.base.Secret;
 import io.queztl.base.files.Home;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -14,8 +15,13 @@ import org.jspecify.annotations.Nullable;
  * @param location the absolute path of a folder, or {@code restic:REPOSITORY}
  * @param variables restic's password and credentials; if there are none, the daemon's apply
  */
-public record BackupPlace(String location, Map<String, String> variables) {
+public record BackupPlace(String location, Map<String, Secret> variables) {
     private static final String RESTIC = "restic:";
+
+    /** A parameter in a connection string of rclone. */
+    private static final String RCLONE_SECRET =
+            "(,\\w*(?:pass|secret|token|key)\\w*=)(?:'[^']*'|\"[^\"]*\"|[^,:]*)";
+
     private static final Pattern VARIABLE =
             Pattern.compile("(RESTIC|AWS|AZURE|B2|GOOGLE|OS|ST|RCLONE)_\\w+");
 
@@ -49,7 +55,9 @@ public record BackupPlace(String location, Map<String, String> variables) {
         Map<String, String> variables = new HashMap<>(home.environment());
         variables.keySet().removeIf(name -> !isForRestic(name));
         variables.replaceAll(FileVariables::absolute);
-        return new BackupPlace(RESTIC + absolute(text.substring(RESTIC.length())), variables);
+        Map<String, Secret> secrets = new HashMap<>();
+        variables.forEach((name, value) -> secrets.put(name, Secret.of(value)));
+        return new BackupPlace(RESTIC + absolute(text.substring(RESTIC.length())), secrets);
     }
 
     /** Leaves a URL as it is, so that {@code s3:…} never becomes a local folder. */
@@ -67,6 +75,7 @@ public record BackupPlace(String location, Map<String, String> variables) {
     /** Returns the location without secrets. */
     @Override
     public String toString() {
-        return location.replaceFirst("(://[^/:@]*):[^/]*@", "$1@");
+        return location.replaceFirst("(://[^/:\\[]*):(?!\\d{1,5}/).*@", "$1@")
+                .replaceAll(RCLONE_SECRET, "$1" + Secret.HIDDEN);
     }
 }

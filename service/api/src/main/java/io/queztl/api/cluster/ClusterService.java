@@ -1,6 +1,7 @@
 package io.queztl.api.cluster;
 
 import io.queztl.base.CommandException;
+import io.queztl.base.Secret;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -19,7 +20,7 @@ public interface ClusterService {
             throws InterruptedException;
 
     /** Returns a token with which one node can join. */
-    String token(Duration validity) throws InterruptedException;
+    Secret token(Duration validity) throws InterruptedException;
 
     /**
      * Joins the cluster that issued a token.
@@ -28,7 +29,7 @@ public interface ClusterService {
      * @param address null for loopback
      */
     ClusterStatus join(
-            String token,
+            Secret token,
             @Nullable String name,
             @Nullable NodeAddress address,
             Consumer<String> progress)

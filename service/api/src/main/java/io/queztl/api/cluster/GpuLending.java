@@ -1,5 +1,6 @@
 package io.queztl.api.cluster;
 
+import io.queztl.base.Secret;
 import java.io.IOException;
 import java.util.List;
 
@@ -15,10 +16,10 @@ public interface GpuLending {
      *
      * @param key the encoded identity of both ends of its TLS connection
      */
-    record Loan(String host, int port, String key) {}
+    record Loan(String host, int port, Secret key) {}
 
     /** What such a process reads from its standard input; it prints its port. */
-    record Terms(NodeAddress node, String key, long memoryBytes) {}
+    record Terms(NodeAddress node, Secret key, long memoryBytes) {}
 
     /** Returns the names of the other members, in order. */
     List<String> lenders();

@@ -1,5 +1,7 @@
 package io.queztl.api.cluster;
 
+import io.queztl.base.Secret;
+
 /** What a member's daemon does for a node that has proved that it knows the cluster's secret. */
 public interface Invitations {
     /**
@@ -8,5 +10,5 @@ public interface Invitations {
      *
      * @throws CommandException if another node has the name, or that member cannot be removed yet
      */
-    String invite(String name, NodeAddress address) throws InterruptedException;
+    Secret invite(String name, NodeAddress address) throws InterruptedException;
 }

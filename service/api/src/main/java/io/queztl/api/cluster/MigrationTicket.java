@@ -1,5 +1,6 @@
 package io.queztl.api.cluster;
 
+import io.queztl.base.Secret;
 import io.queztl.base.tls.Identity;
 
 /**
@@ -8,15 +9,9 @@ import io.queztl.base.tls.Identity;
  * @param epoch the VM's epoch at the target
  * @param key an encoded {@link Identity} for this migration alone
  */
-public record MigrationTicket(long epoch, String key) {
+public record MigrationTicket(long epoch, Secret key) {
     /** Returns a ticket with a new key. */
     public static MigrationTicket issue(long epoch) {
         return new MigrationTicket(epoch, Identity.generate().encode());
-    }
-
-    /** Leaves out the key. */
-    @Override
-    public String toString() {
-        return "MigrationTicket[epoch=" + epoch + "]";
     }
 }

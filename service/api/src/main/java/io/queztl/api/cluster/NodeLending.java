@@ -1,5 +1,6 @@
 package io.queztl.api.cluster;
 
+import io.queztl.base.Secret;
 import java.io.IOException;
 import java.util.List;
 
@@ -18,7 +19,7 @@ public interface NodeLending {
      *
      * @param key the encoded identity of all ends of the VM's TLS connections
      */
-    record Terms(NodeAddress node, String key) {}
+    record Terms(NodeAddress node, Secret key) {}
 
     /**
      * What each such process runs of a VM.
@@ -29,8 +30,8 @@ public interface NodeLending {
     record Share(String vm, int cpus, long memoryBytes) {}
 
     /** Chooses other members, and has each start a process. */
-    List<Loan> borrow(int count, Share share, String key) throws IOException, InterruptedException;
+    List<Loan> borrow(int count, Share share, Secret key) throws IOException, InterruptedException;
 
     /** Starts one such process on this member. */
-    Loan lend(Share share, String key) throws IOException;
+    Loan lend(Share share, Secret key) throws IOException;
 }

@@ -3,6 +3,7 @@ package io.queztl.api.control;
 import io.queztl.api.migration.MigrationStatus;
 import io.queztl.api.migration.RunnerDescription;
 import io.queztl.api.migration.SendRequest;
+import io.queztl.base.Secret;
 import io.queztl.machine.node.NodeActivity;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.EndpointSettings;
@@ -279,7 +280,7 @@ public sealed interface Operation<R extends Record> {
      * @param password what they need on a port
      */
     record DisplayState(
-            long width, long height, boolean on, @Nullable String vnc, @Nullable String password) {}
+            long width, long height, boolean on, @Nullable String vnc, @Nullable Secret password) {}
 
     /**
      * Connects a viewer to the screen. After the answer, the connection carries RFB in {@link

@@ -2,6 +2,7 @@ package io.queztl.api.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.base.Secret;
 import io.queztl.base.files.Home;
 import java.nio.file.Path;
 import java.util.Map;
@@ -37,6 +38,7 @@ class FileVariablesTest {
         assertThat(place)
                 .isEqualTo(
                         new BackupPlace(
-                                "restic:/backups", Map.of(name, expected.replace("HERE", here))));
+                                "restic:/backups",
+                                Map.of(name, Secret.of(expected.replace("HERE", here)))));
     }
 }

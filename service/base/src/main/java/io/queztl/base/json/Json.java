@@ -34,6 +34,17 @@ public final class Json {
     /** How many characters on each side of a syntax error its message quotes. */
     private static final int QUOTED = 12;
 
+    /** A syntax error quotes nothing of a text that has one of these members. */
+    private static final List<String> SECRET_MEMBERS =
+            List.of(
+                    "\"key\"",
+                    "token\"",
+                    "secret\"",
+                    "Secret\"",
+                    "\"password\"",
+                    "\"auths\"",
+                    "\"variables\"");
+
     private static final JsonFactory FACTORY = new JsonFactory();
 
     private Json() {}
@@ -79,8 +90,9 @@ public final class Json {
         } catch (StreamConstraintsException e) {
             throw new SyntaxException("a name, number or string in it is too long", e);
         } catch (JacksonException e) {
-            // Jackson's own messages advise programmers which of its features to enable.
-            throw new SyntaxException("syntax error" + place(text, e.getLocation()), e);
+            // Jackson's own messages advise programmers which of its features to enable, and quote
+            // the text.
+            throw new SyntaxException("syntax error" + place(text, e.getLocation()), null);
         }
     }
 
@@ -88,14 +100,15 @@ public final class Json {
         if (location == null || location.getCharOffset() < 0) {
             return "";
         }
+        String place =
+                " at line %d, column %d".formatted(location.getLineNr(), location.getColumnNr());
+        if (SECRET_MEMBERS.stream().anyMatch(text::contains)) {
+            return place;
+        }
         int at = (int) Math.min(location.getCharOffset(), text.length());
         String near =
                 text.substring(Math.max(0, at - QUOTED), Math.min(text.length(), at + QUOTED));
-        return " at line %d, column %d, near '%s'"
-                .formatted(
-                        location.getLineNr(),
-                        location.getColumnNr(),
-                        near.replaceAll("[\\p{C}\\s]+", " ").strip());
+        return place + ", near '%s'".formatted(near.replaceAll("[\\p{C}\\s]+", " ").strip());
     }
 
     /** Builds values from tokens, and counts them. */

@@ -1,5 +1,6 @@
 package io.queztl.base.json;
 
+import io.queztl.base.Secret;
 import java.lang.reflect.AnnotatedType;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.ParameterizedType;
@@ -28,6 +29,7 @@ import org.jspecify.annotations.Nullable;
  * <table>
  *   <caption>How components are represented</caption>
  *   <tr><td>{@code boolean}, {@code int}, {@code long}, {@code double}, {@code String}</td><td>unchanged</td></tr>
+ *   <tr><td>a {@link Secret}</td><td>its text</td></tr>
  *   <tr><td>an enum</td><td>its name in lower case</td></tr>
  *   <tr><td>{@code List} or {@code Set}, {@code Map} with string keys</td><td>an array, an object</td></tr>
  *   <tr><td>a record</td><td>an object; a record of a single map is that map</td></tr>
@@ -103,7 +105,7 @@ public final class RecordJson {
 
     /** Returns whether values of a type are strings. */
     boolean isText(Class<?> type) {
-        return type == String.class || texts.containsKey(type);
+        return type == String.class || type == Secret.class || texts.containsKey(type);
     }
 
     /** Returns whether an object without this field is refused. */
@@ -185,6 +187,7 @@ public final class RecordJson {
             case Number number -> number;
             case Boolean flag -> flag;
             case String text -> text;
+            case Secret secret -> secret.reveal();
             default -> throw new IllegalStateException("no JSON format is registered for " + type);
         };
     }
@@ -358,6 +361,9 @@ public final class RecordJson {
             return check(false, json, at, "an object");
         }
         Object text = check(json instanceof String, json, at, "a string");
+        if (plain == Secret.class) {
+            return Secret.of(String.valueOf(text));
+        }
         return plain == String.class ? text : text(String.valueOf(text), plain, at);
     }
 

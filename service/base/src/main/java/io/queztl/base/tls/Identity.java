@@ -1,5 +1,6 @@
 package io.queztl.base.tls;
 
+import io.queztl.base.Secret;
 import io.queztl.linux.Sha256;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
@@ -53,8 +54,8 @@ public final class Identity {
      *
      * @throws IllegalArgumentException if the text is no key
      */
-    public static Identity decode(String text) {
-        String[] parts = text.strip().split("\\.", -1);
+    public static Identity decode(Secret text) {
+        String[] parts = text.reveal().strip().split("\\.", -1);
         if (parts.length != 2) {
             throw new IllegalArgumentException("invalid key");
         }
@@ -71,15 +72,13 @@ public final class Identity {
         }
     }
 
-    /**
-     * Returns the public (X.509) and the private (PKCS #8) key in Base64, joined by a dot. It is a
-     * secret.
-     */
-    public String encode() {
+    /** Returns the public (X.509) and the private (PKCS #8) key in Base64, joined by a dot. */
+    public Secret encode() {
         Base64.Encoder base64 = Base64.getEncoder();
-        return base64.encodeToString(key.getPublic().getEncoded())
-                + "."
-                + base64.encodeToString(key.getPrivate().getEncoded());
+        return Secret.of(
+                base64.encodeToString(key.getPublic().getEncoded())
+                        + "."
+                        + base64.encodeToString(key.getPrivate().getEncoded()));
     }
 
     /** Returns the SHA-256 of the public key, in hexadecimal. */

@@ -16,6 +16,14 @@ class JsonErrorsTest {
                 .hasMessageMatching("syntax error at line 2, column \\d+, near '.*'");
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"key", "token", "password", "auths", "variables"})
+    void syntaxErrorBesideASecret_quotesNothing(String member) {
+        assertThatThrownBy(() -> Json.parse("{\"%s\":hunter2}".formatted(member)))
+                .hasMessageMatching("syntax error at line 1, column \\d+")
+                .hasNoCause();
+    }
+
     @Test
     void valuesPastTheLimit_areRefused() throws Exception {
         assertThat(Json.parse("[1,2]", 3)).isEqualTo(List.of(1L, 2L));

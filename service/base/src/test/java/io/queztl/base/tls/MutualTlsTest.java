@@ -3,6 +3,7 @@ package io.queztl.base.tls;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.queztl.base.Secret;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -107,8 +108,8 @@ class MutualTlsTest {
 
     @Test
     void damagedKey_isRefused() {
-        for (String text : List.of("", "a.b", "AAAA.AAAA", client.encode().substring(4))) {
-            assertThatThrownBy(() -> Identity.decode(text))
+        for (String text : List.of("", "a.b", "AAAA.AAAA", client.encode().reveal().substring(4))) {
+            assertThatThrownBy(() -> Identity.decode(Secret.of(text)))
                     .isInstanceOf(IllegalArgumentException.class);
         }
     }

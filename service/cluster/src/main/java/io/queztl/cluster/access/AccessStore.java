@@ -6,6 +6,7 @@ import io.queztl.api.access.Role;
 import io.queztl.api.access.TokenInfo;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.Secret;
 import io.queztl.base.files.Home;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.ClusterPart;
@@ -65,10 +66,10 @@ public final class AccessStore implements AccessService {
     }
 
     /** Returns 256 random bits in hexadecimal. */
-    public static String newSecret() {
+    public static Secret newSecret() {
         byte[] bytes = new byte[SECRET_BYTES];
         new SecureRandom().nextBytes(bytes);
-        return HexFormat.of().formatHex(bytes);
+        return Secret.of(HexFormat.of().formatHex(bytes));
     }
 
     private Map<String, TokenInfo> shared() {
@@ -78,7 +79,7 @@ public final class AccessStore implements AccessService {
     }
 
     /** Returns the token with a secret, even if it is no longer valid; or null. */
-    public @Nullable TokenInfo find(String secret) {
+    public @Nullable TokenInfo find(Secret secret) {
         String hash = TokenInfo.hash(secret);
         TokenInfo here = own.get(hash); // first, since it may be moving
         return shared().get(hash) instanceof TokenInfo token ? token : here;
@@ -109,7 +110,7 @@ public final class AccessStore implements AccessService {
         Instant now = Instant.now().truncatedTo(ChronoUnit.SECONDS);
         TokenInfo token =
                 new TokenInfo(name, role, now, validity == null ? null : now.plus(validity), false);
-        String secret = newSecret();
+        Secret secret = newSecret();
         changing.lockInterruptibly();
         try {
             token.requireFreeName(own.values());
@@ -147,7 +148,9 @@ public final class AccessStore implements AccessService {
         if (!found) {
             throw new CommandException(
                     ErrorCode.NOT_FOUND,
-                    "there is no token '%s'; 'queztl token ls' lists the tokens.".formatted(name));
+                    "there is no token '%s'; 'queztl token ls' lists the tokens."
+                            // A long name may be the secret, given by mistake.
+                            .formatted(name.matches(".*\\p{Alnum}{32}.*") ? Secret.HIDDEN : name));
         }
     }
 

@@ -1,5 +1,6 @@
 package io.queztl.cluster.member;
 
+import io.queztl.base.Secret;
 import io.queztl.cluster.state.Member;
 
 /** The only service for nodes that are not members. It reveals nothing of the state. */
@@ -9,7 +10,7 @@ public interface Admission {
      *
      * @param supported the highest state version that the node supports
      */
-    String join(String secret, Member member, int supported) throws InterruptedException;
+    String join(Secret secret, Member member, int supported) throws InterruptedException;
 
     /**
      * Returns whether this member has a state that is newer than {@code position} and lacks the

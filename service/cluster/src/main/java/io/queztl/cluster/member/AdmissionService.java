@@ -1,9 +1,11 @@
 package io.queztl.cluster.member;
 
+import io.queztl.api.access.TokenInfo;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.cluster.NodeName;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.Secret;
 import io.queztl.cluster.raft.RaftNode;
 import io.queztl.cluster.replica.Ledger;
 import io.queztl.cluster.state.ClusterStore;
@@ -26,7 +28,7 @@ final class AdmissionService implements Admission {
     }
 
     @Override
-    public String join(String secret, Member member, int supported) throws InterruptedException {
+    public String join(Secret secret, Member member, int supported) throws InterruptedException {
         NodeName.require(member.name());
         if (!member.fingerprint().matches("[0-9a-f]{64}") || supported < 1) {
             throw CommandException.usage("invalid request to join the cluster.");
@@ -34,7 +36,7 @@ final class AdmissionService implements Admission {
         NodeAddress address = NodeAddress.parse(member.address().toString());
         MemberChange.Join join =
                 new MemberChange.Join(
-                        JoinToken.hash(secret),
+                        TokenInfo.hash(secret),
                         System.currentTimeMillis(),
                         new Member(member.name(), address, member.fingerprint(), false),
                         supported);

@@ -6,6 +6,7 @@ import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.cluster.NodeName;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.Secret;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.Member;
 import io.queztl.cluster.state.VmRecord;
@@ -25,7 +26,7 @@ final class InvitationService implements Invitations {
     }
 
     @Override
-    public String invite(String name, NodeAddress address) throws InterruptedException {
+    public Secret invite(String name, NodeAddress address) throws InterruptedException {
         ClusterState state = member.store().latest();
         if (state.members().get(NodeName.require(name)) instanceof Member earlier) {
             if (!earlier.address().equals(address)

@@ -2,6 +2,7 @@ package io.queztl.cluster.member;
 
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.base.CommandException;
+import io.queztl.base.Secret;
 import io.queztl.linux.Sha256;
 import java.nio.charset.StandardCharsets;
 import java.security.SecureRandom;
@@ -16,7 +17,7 @@ import java.util.regex.Pattern;
  *
  * @param fingerprint that of the member at the address
  */
-record JoinToken(NodeAddress address, String fingerprint, String secret) {
+record JoinToken(NodeAddress address, String fingerprint, Secret secret) {
     private static final int SECRET_BYTES = 16;
     private static final int CHECK_DIGITS = 6;
     private static final HexFormat HEX = HexFormat.of();
@@ -28,14 +29,14 @@ record JoinToken(NodeAddress address, String fingerprint, String secret) {
     static JoinToken issue(NodeAddress address, String fingerprint) {
         byte[] secret = new byte[SECRET_BYTES];
         new SecureRandom().nextBytes(secret);
-        return new JoinToken(address, fingerprint, base64(secret));
+        return new JoinToken(address, fingerprint, Secret.of(base64(secret)));
     }
 
     /**
      * Reads what {@link #encode} wrote. An error does not quote it, since it may be nearly right.
      */
-    static JoinToken parse(String text) {
-        Matcher form = FORM.matcher(text.strip());
+    static JoinToken parse(Secret text) {
+        Matcher form = FORM.matcher(text.reveal().strip());
         try {
             if (form.matches() && check(form.group(1)).equals(form.group(5))) {
                 Base64.Decoder base64 = Base64.getUrlDecoder();
@@ -43,7 +44,7 @@ record JoinToken(NodeAddress address, String fingerprint, String secret) {
                         NodeAddress.parse(
                                 new String(base64.decode(form.group(2)), StandardCharsets.UTF_8)),
                         HEX.formatHex(base64.decode(form.group(3))),
-                        form.group(4));
+                        Secret.of(form.group(4)));
             }
         } catch (IllegalArgumentException e) {
             // Not Base64; reported below.
@@ -53,15 +54,15 @@ record JoinToken(NodeAddress address, String fingerprint, String secret) {
     }
 
     /** Returns the token as one word, which ends in a checksum. */
-    String encode() {
+    Secret encode() {
         String body =
                 String.join(
                         ".",
                         "queztl1",
                         base64(address.toString().getBytes(StandardCharsets.UTF_8)),
                         base64(HEX.parseHex(fingerprint)),
-                        secret);
-        return body + "." + check(body);
+                        secret.reveal());
+        return Secret.of(body + "." + check(body));
     }
 
     private static String base64(byte[] bytes) {
@@ -69,17 +70,6 @@ record JoinToken(NodeAddress address, String fingerprint, String secret) {
     }
 
     private static String check(String body) {
-        return hash(body).substring(0, CHECK_DIGITS);
-    }
-
-    /** Returns the SHA-256 of a text, in hexadecimal. */
-    static String hash(String text) {
-        return Sha256.hex(text);
-    }
-
-    /** Leaves out the secret. */
-    @Override
-    public String toString() {
-        return "JoinToken[" + address + "]";
+        return Sha256.hex(body).substring(0, CHECK_DIGITS);
     }
 }

@@ -1,5 +1,6 @@
 package io.queztl.cluster.member;
 
+import io.queztl.api.access.TokenInfo;
 import io.queztl.api.cluster.ClusterService;
 import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.cluster.Invitations;
@@ -7,6 +8,7 @@ import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.cluster.SettingInfo;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.Secret;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.NodeLog;
@@ -191,7 +193,7 @@ public final class MemberService implements ClusterService, AutoCloseable {
     }
 
     @Override
-    public String token(Duration validity) throws InterruptedException {
+    public Secret token(Duration validity) throws InterruptedException {
         if (!validity.isPositive() || validity.compareTo(MAX_VALIDITY) > 0) {
             throw CommandException.usage("a join token must expire within 30 days (720h).");
         }
@@ -201,7 +203,7 @@ public final class MemberService implements ClusterService, AutoCloseable {
         member.store()
                 .commit(
                         new MemberChange.IssueToken(
-                                JoinToken.hash(token.secret()), now, now + validity.toMillis()));
+                                TokenInfo.hash(token.secret()), now, now + validity.toMillis()));
         return token.encode();
     }
 
@@ -212,7 +214,7 @@ public final class MemberService implements ClusterService, AutoCloseable {
 
     @Override
     public ClusterStatus join(
-            String token,
+            Secret token,
             @Nullable String name,
             @Nullable NodeAddress address,
             Consumer<String> progress)

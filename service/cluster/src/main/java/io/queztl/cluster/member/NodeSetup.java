@@ -5,6 +5,7 @@ import io.queztl.api.cluster.NodeName;
 import io.queztl.api.rpc.RpcClient;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.Secret;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
@@ -86,7 +87,7 @@ final class NodeSetup {
         // The member connects to this socket, to check the address.
         try (ServerSocket _ = occupy(address)) {
             boolean repeated = Files.exists(joining);
-            Identity key = repeated ? key(Files.readString(joining), joining) : newKey();
+            Identity key = repeated ? key(Secret.of(Files.readString(joining)), joining) : newKey();
             Member self = new Member(name, address, key.fingerprint(), false);
             try (RpcClient client =
                     TlsPeers.client(
@@ -125,7 +126,7 @@ final class NodeSetup {
     }
 
     /** Decodes the key that a file holds. */
-    static Identity key(String text, Path file) throws IOException {
+    static Identity key(Secret text, Path file) throws IOException {
         try {
             return Identity.decode(text);
         } catch (IllegalArgumentException e) {
@@ -136,7 +137,7 @@ final class NodeSetup {
     private Identity newKey() throws IOException {
         Identity key = Identity.generate();
         DataFolder.createPrivate(folder);
-        DurableFiles.write(joining, key.encode());
+        DurableFiles.write(joining, key.encode().reveal());
         return key;
     }
 

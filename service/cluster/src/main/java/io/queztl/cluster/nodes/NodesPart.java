@@ -5,6 +5,7 @@ import io.queztl.api.cluster.NodeLending;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.QueztlVersion;
+import io.queztl.base.Secret;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.ClusterPart;
@@ -41,7 +42,7 @@ public final class NodesPart implements ClusterPart, NodeLending {
     }
 
     @Override
-    public List<Loan> borrow(int count, Share share, String key)
+    public List<Loan> borrow(int count, Share share, Secret key)
             throws IOException, InterruptedException {
         List<Callable<Loan>> starts = new ArrayList<>();
         for (String node : choose(count, share.memoryBytes())) {
@@ -106,7 +107,7 @@ public final class NodesPart implements ClusterPart, NodeLending {
     }
 
     @Override
-    public Loan lend(Share share, String key) throws IOException {
+    public Loan lend(Share share, Secret key) throws IOException {
         NodeAddress address = processes.address();
         LentProcesses.Started started =
                 processes.start(QueztlProgram.vmNode(cluster.home()), new Terms(address, key));

@@ -3,9 +3,11 @@ package io.queztl.cluster.member;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
+import io.queztl.api.access.TokenInfo;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.rpc.RpcClient;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.Secret;
 import io.queztl.base.tls.Identity;
 import io.queztl.base.tls.MutualTls;
 import io.queztl.base.tls.TlsConnection;
@@ -26,25 +28,34 @@ class AdmissionTest extends NodesFixture {
     @Test
     void refusedJoin_hasOneClearError_andChangesNothing() throws Exception {
         TestNode a = founder();
-        String used = a.token();
+        Secret used = a.token();
         TestNode b = node();
         b.join(used);
-        String expired = a.service().token(Duration.ofMillis(1));
-        String good = a.token();
+        Secret expired = a.service().token(Duration.ofMillis(1));
+        Secret good = a.token();
         JoinToken parsed = JoinToken.parse(good);
-        String wrong = JoinToken.issue(a.address, parsed.fingerprint()).encode();
-        String impostor =
+        Secret wrong = JoinToken.issue(a.address, parsed.fingerprint()).encode();
+        Secret impostor =
                 new JoinToken(a.address, Identity.generate().fingerprint(), parsed.secret())
                         .encode();
         ClusterState before = a.store().latest();
         TestNode c = node();
         MemberService service = c.service();
 
-        refused(ErrorCode.INVALID_ARGUMENT, "invalid join token", () -> c.join(good.substring(1)));
         refused(
                 ErrorCode.INVALID_ARGUMENT,
                 "invalid join token",
-                () -> c.join(good.replace(parsed.secret(), "A".repeat(22))));
+                () -> c.join(Secret.of(good.reveal().substring(1))));
+        refused(
+                ErrorCode.INVALID_ARGUMENT,
+                "invalid join token",
+                () ->
+                        c.join(
+                                Secret.of(
+                                        good.reveal()
+                                                .replace(
+                                                        parsed.secret().reveal(),
+                                                        "A".repeat(22)))));
         refused(ErrorCode.INVALID_ARGUMENT, "does not know this join token", () -> c.join(wrong));
         refused(ErrorCode.CONFLICT, "has been used", () -> c.join(used));
         refused(ErrorCode.CONFLICT, "has expired", () -> c.join(expired));
@@ -81,8 +92,8 @@ class AdmissionTest extends NodesFixture {
         a.stop();
         assertThat(a.files().resolve("state.json"))
                 .content()
-                .contains(JoinToken.hash(parsed.secret()))
-                .doesNotContain(parsed.secret());
+                .contains(TokenInfo.hash(parsed.secret()))
+                .doesNotContain(parsed.secret().reveal());
     }
 
     @Test
@@ -110,7 +121,7 @@ class AdmissionTest extends NodesFixture {
     void joinThatDiesAfterItsAdmission_canBeRepeated() throws Exception {
         TestNode a = founder();
         TestNode b = node();
-        String token = a.token();
+        Secret token = a.token();
         Path hold = Files.createFile(b.folder.resolve("join-admitted"));
         FutureTask<?> join = new FutureTask<>(() -> b.join(token));
         Thread thread = Thread.ofPlatform().start(join);

@@ -3,6 +3,7 @@ package io.queztl.cluster.member;
 import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.cluster.NodeInfo;
+import io.queztl.base.Secret;
 import io.queztl.base.files.Home;
 import io.queztl.cluster.raft.RaftStore;
 import io.queztl.cluster.state.ClusterState;
@@ -79,11 +80,11 @@ final class TestNode {
         return MemberFile.exists(home);
     }
 
-    String token() throws InterruptedException {
+    Secret token() throws InterruptedException {
         return service.token(Duration.ofHours(1));
     }
 
-    ClusterStatus join(String token) throws InterruptedException {
+    ClusterStatus join(Secret token) throws InterruptedException {
         return service.join(token, name, address, log::add);
     }
 

@@ -16,6 +16,7 @@ import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.Secret;
 import io.queztl.base.files.Home;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.NodeHealth;
@@ -105,7 +106,8 @@ abstract class ViewFixture {
         TestMember join(double timeScale) throws IOException {
             NodeAddress address = NodeAddress.parse(name);
             store.commit(new MemberChange.AddMember(new Member(name, address, name, false)));
-            new MemberFile(MemberFile.VERSION, "test", name, address, "").write(local.home());
+            new MemberFile(MemberFile.VERSION, "test", name, address, Secret.of(""))
+                    .write(local.home());
             RpcServer peerServer = new RpcServer(local.home());
             NodeHealth alive = new NodeHealth("test", 1, 0, 0, 0, 0);
             part =

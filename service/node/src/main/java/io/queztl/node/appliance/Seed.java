@@ -3,6 +3,7 @@ package io.queztl.node.appliance;
 import io.queztl.api.access.TokenInfo;
 import io.queztl.api.spec.UserText;
 import io.queztl.base.CommandException;
+import io.queztl.base.Secret;
 import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.io.InputStream;
@@ -117,7 +118,9 @@ public final class Seed {
         exclude(SeedKey.CLUSTER_TOKEN, SeedKey.CLUSTER_PEERS);
         exclude(SeedKey.ADMIN_TOKEN_SHA256, SeedKey.ADMIN_TOKEN);
         if (values.remove(SeedKey.ADMIN_TOKEN) instanceof List<String> token) {
-            values.put(SeedKey.ADMIN_TOKEN_SHA256, List.of(TokenInfo.hash(token.getFirst())));
+            values.put(
+                    SeedKey.ADMIN_TOKEN_SHA256,
+                    List.of(TokenInfo.hash(Secret.of(token.getFirst()))));
         }
         values.put(SeedKey.VERSION, List.of("1"));
     }
@@ -146,6 +149,11 @@ public final class Seed {
     /** Returns the first value of a key, or null. */
     public @Nullable String get(SeedKey key) {
         return all(key).stream().findFirst().orElse(null);
+    }
+
+    /** Returns the value of a key that is a secret, or null. */
+    @Nullable Secret secret(SeedKey key) {
+        return get(key) instanceof String text ? Secret.of(text) : null;
     }
 
     /** Returns the stored form: a line of ASCII for each value, and the token only as its hash. */

@@ -2,6 +2,7 @@ package io.queztl.node.appliance;
 
 import io.queztl.api.access.TokenInfo;
 import io.queztl.api.cluster.NodeAddress;
+import io.queztl.base.Secret;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.NodeLog;
 import io.queztl.linux.DurableFiles;
@@ -46,8 +47,8 @@ public final class SeededCluster implements Closeable {
      */
     public @Nullable String advance(String name, String host)
             throws IOException, InterruptedException {
-        String token = seed.get(SeedKey.CLUSTER_TOKEN);
-        String secret = token == null ? seed.get(SeedKey.CLUSTER_SECRET) : token;
+        Secret token = seed.secret(SeedKey.CLUSTER_TOKEN);
+        Secret secret = token == null ? seed.secret(SeedKey.CLUSTER_SECRET) : token;
         if (secret == null) {
             return null;
         }
@@ -65,7 +66,7 @@ public final class SeededCluster implements Closeable {
                                 name,
                                 address(host),
                                 peers(),
-                                new SharedSecret(secret.getBytes(StandardCharsets.UTF_8)),
+                                new SharedSecret(secret.reveal().getBytes(StandardCharsets.UTF_8)),
                                 log);
             }
             if (enrolment.advance() instanceof String obstacle) {

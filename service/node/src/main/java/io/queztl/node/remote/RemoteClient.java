@@ -6,6 +6,7 @@ import io.queztl.api.rpc.RpcClient;
 import io.queztl.api.rpc.RpcConnection;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.Secret;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.JsonObject;
 import io.queztl.base.tls.ServerCertificate;
@@ -84,7 +85,7 @@ public final class RemoteClient {
         try {
             WebSocket socket =
                     http.newWebSocketBuilder()
-                            .header("Authorization", "Bearer " + remote.token())
+                            .header("Authorization", "Bearer " + remote.token().reveal())
                             .connectTimeout(timeout)
                             .buildAsync(
                                     URI.create(remote.url().replaceFirst("http", "ws") + "/v1/rpc"),
@@ -140,12 +141,13 @@ public final class RemoteClient {
     }
 
     /** Returns a new token for the login code that this client has in place of one. */
-    public String logIn() {
-        return json(send(
-                        request("/v1/login")
-                                .timeout(TIMEOUT)
-                                .POST(HttpRequest.BodyPublishers.noBody())))
-                .text("secret");
+    public Secret logIn() {
+        return Secret.of(
+                json(send(
+                                request("/v1/login")
+                                        .timeout(TIMEOUT)
+                                        .POST(HttpRequest.BodyPublishers.noBody())))
+                        .text("secret"));
     }
 
     /** Writes the archive of a snapshot. */
@@ -176,7 +178,7 @@ public final class RemoteClient {
 
     private HttpRequest.Builder request(String path) {
         return HttpRequest.newBuilder(URI.create(remote.url() + path))
-                .header("Authorization", "Bearer " + remote.token());
+                .header("Authorization", "Bearer " + remote.token().reveal());
     }
 
     private InputStream send(HttpRequest.Builder request) {

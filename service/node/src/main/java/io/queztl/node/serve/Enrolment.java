@@ -2,6 +2,7 @@ package io.queztl.node.serve;
 
 import io.queztl.api.cluster.Invitations;
 import io.queztl.api.cluster.NodeAddress;
+import io.queztl.base.Secret;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.NodeLog;
 import io.queztl.node.DaemonClient;
@@ -103,7 +104,7 @@ public final class Enrolment implements Closeable {
     private void join(NodeAddress member) throws InterruptedException {
         joining = true;
         try {
-            String token = peers.at(member).invite(name, address);
+            Secret token = peers.at(member).invite(name, address);
             local.cluster().join(token, name, address, log);
         } finally {
             joining = false;
@@ -140,7 +141,7 @@ public final class Enrolment implements Closeable {
         }
 
         @Override
-        public String invite(String name, NodeAddress address) throws InterruptedException {
+        public Secret invite(String name, NodeAddress address) throws InterruptedException {
             return new DaemonClient(home).service(Invitations.class).invite(name, address);
         }
     }

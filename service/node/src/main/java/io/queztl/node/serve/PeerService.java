@@ -1,6 +1,7 @@
 package io.queztl.node.serve;
 
 import io.queztl.api.cluster.NodeAddress;
+import io.queztl.base.Secret;
 import org.jspecify.annotations.Nullable;
 
 /** What a node offers to the nodes that know the {@link SharedSecret}. */
@@ -18,5 +19,5 @@ public interface PeerService {
     Standing standing();
 
     /** See {@link Invitations#invite}. */
-    String invite(String name, NodeAddress address) throws InterruptedException;
+    Secret invite(String name, NodeAddress address) throws InterruptedException;
 }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.api.cluster.NodeAddress;
+import io.queztl.base.Secret;
 import io.queztl.base.files.Home;
 import io.queztl.base.tls.Identity;
 import io.queztl.base.tls.MutualTls;
@@ -41,9 +42,9 @@ class PeerPortTest {
                 }
 
                 @Override
-                public String invite(String name, NodeAddress node) {
+                public Secret invite(String name, NodeAddress node) {
                     calls.incrementAndGet();
-                    return "token of " + name;
+                    return Secret.of("token of " + name);
                 }
             };
 
@@ -68,7 +69,7 @@ class PeerPortTest {
             PeerPort same = port(SECRET + "\n");
             assertThat(same.ask(List.of(address)))
                     .containsExactly(new Formation.Reply(address, standing));
-            assertThat(same.at(address).invite("b", address)).isEqualTo("token of b");
+            assertThat(same.at(address).invite("b", address)).isEqualTo(Secret.of("token of b"));
         }
     }
 

@@ -36,7 +36,7 @@ public final class NetworkSender implements SourceExtension {
                         range.host(),
                         range.firstPort(),
                         range.lastPort(),
-                        request.ticket().key(),
+                        request.ticket().key().reveal(),
                         linger);
         source = new NetworkSource(vm.networks().userInterfaces(), settings, new TlsRelay());
         List<VirtioNet> cards = vm.devices(VirtioNet.class);

@@ -1,5 +1,6 @@
 package io.queztl.runner.anchor;
 
+import io.queztl.base.Secret;
 import io.queztl.base.tls.Identity;
 import io.queztl.base.tls.MutualTls;
 import io.queztl.base.tls.TlsConnection;
@@ -25,7 +26,7 @@ final class TlsRelay implements RelayTransport {
 
     private static MutualTls tls(String key) throws IOException {
         try {
-            return MutualTls.shared(Identity.decode(key));
+            return MutualTls.shared(Identity.decode(Secret.of(key)));
         } catch (IllegalArgumentException e) {
             throw new IOException("the anchor's key is invalid", e);
         }

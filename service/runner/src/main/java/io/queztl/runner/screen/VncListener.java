@@ -2,6 +2,7 @@ package io.queztl.runner.screen;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.Secret;
 import io.queztl.devices.screen.rfb.RfbSession;
 import io.queztl.linux.Log;
 import io.queztl.linux.PrivateFolder;
@@ -51,7 +52,7 @@ final class VncListener implements AutoCloseable {
 
     private final Path folder;
     private final @Nullable Integer port;
-    private final @Nullable String password;
+    private final @Nullable Secret password;
     private final Handler handler;
 
     // guarded by this
@@ -77,12 +78,12 @@ final class VncListener implements AutoCloseable {
         password = port == null ? null : randomPassword();
     }
 
-    private static String randomPassword() {
+    private static Secret randomPassword() {
         StringBuilder text = new StringBuilder();
         new SecureRandom()
                 .ints(PASSWORD_LENGTH, 0, LETTERS.length())
                 .forEach(i -> text.append(LETTERS.charAt(i)));
-        return text.toString();
+        return Secret.of(text.toString());
     }
 
     /**
@@ -114,7 +115,7 @@ final class VncListener implements AutoCloseable {
     }
 
     /** Null for the socket. */
-    @Nullable String password() {
+    @Nullable Secret password() {
         return password;
     }
 
@@ -183,7 +184,7 @@ final class VncListener implements AutoCloseable {
             RfbSession session =
                     new RfbSession(
                             Channels.newInputStream(viewer), Channels.newOutputStream(viewer));
-            session.admit(password);
+            session.admit(password == null ? null : password.reveal());
             synchronized (this) {
                 unadmitted.remove(viewer);
             }

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(60)
 class TlsRelayTest {
     private final TlsRelay relay = new TlsRelay();
-    private final String key = Identity.generate().encode();
+    private final String key = Identity.generate().encode().reveal();
 
     /** Returns the byte that an anchor with {@link #key} sends to this client. */
     private int readAs(String clientKey) throws IOException {
@@ -45,7 +45,7 @@ class TlsRelayTest {
 
     @Test
     void anotherKey_isRefused() {
-        assertThatIOException().isThrownBy(() -> readAs(Identity.generate().encode()));
+        assertThatIOException().isThrownBy(() -> readAs(Identity.generate().encode().reveal()));
     }
 
     @Test

@@ -1,6 +1,7 @@
 package io.queztl.store.access;
 
 import io.queztl.base.CommandException;
+import io.queztl.base.Secret;
 import java.net.URI;
 import java.net.URISyntaxException;
 import org.jspecify.annotations.Nullable;
@@ -11,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param url scheme, host and port
  * @param fingerprint of its certificate; null to trust Java's certificate authorities
  */
-public record Remote(String url, String token, @Nullable String fingerprint) {
+public record Remote(String url, Secret token, @Nullable String fingerprint) {
     private static final String LOOPBACK = "localhost|127(\\.[0-9]{1,3}){3}|\\[::1]";
 
     /** Refuses what would send the token to an unverified server. */
@@ -25,7 +26,7 @@ public record Remote(String url, String token, @Nullable String fingerprint) {
             throw CommandException.usage(
                     "http:// is only for loopback, and has no fingerprint; use https://.");
         }
-        if (!token.matches("\\p{Graph}{1,1024}")) {
+        if (!token.reveal().matches("\\p{Graph}{1,1024}")) {
             throw CommandException.usage(
                     "the token is missing or invalid; 'queztl token create' on the node prints one.");
         }
@@ -44,11 +45,5 @@ public record Remote(String url, String token, @Nullable String fingerprint) {
         } catch (URISyntaxException e) {
             return null;
         }
-    }
-
-    /** Leaves the token out. */
-    @Override
-    public String toString() {
-        return url;
     }
 }

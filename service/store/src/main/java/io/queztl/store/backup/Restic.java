@@ -1,6 +1,7 @@
 package io.queztl.store.backup;
 
 import io.queztl.api.backup.BackupPlace;
+import io.queztl.base.Redaction;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostProgram;
 import java.io.IOException;
@@ -33,7 +34,7 @@ final class Restic {
         Map<String, String> variables = new HashMap<>(node.environment());
         if (!place.variables().isEmpty()) {
             variables.keySet().removeIf(BackupPlace::isForRestic);
-            variables.putAll(place.variables());
+            place.variables().forEach((name, value) -> variables.put(name, value.reveal()));
         }
         variables.remove("RESTIC_REPOSITORY_FILE");
         variables.put("RESTIC_REPOSITORY", Objects.requireNonNull(place.repository()));
@@ -105,7 +106,10 @@ final class Restic {
 
     private String errors() throws IOException {
         String text =
-                new String(Files.readAllBytes(work.resolve("errors")), StandardCharsets.UTF_8)
+                Redaction.apply(
+                                new String(
+                                        Files.readAllBytes(work.resolve("errors")),
+                                        StandardCharsets.UTF_8))
                         .replaceAll("[\\s\\p{Cc}]+", " ")
                         .strip();
         if (text.isEmpty()) {

@@ -3,6 +3,7 @@ package io.queztl.store.cluster;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.Secret;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
@@ -26,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * @param key the node's encoded {@link Identity}
  */
 public record MemberFile(
-        int version, String cluster, String name, NodeAddress address, String key) {
+        int version, String cluster, String name, NodeAddress address, Secret key) {
     /** The version of the format. */
     public static final int VERSION = 1;
 
@@ -121,11 +122,5 @@ public record MemberFile(
         return new CommandException(
                 ErrorCode.CONFLICT,
                 "this node is in no cluster; create one with 'queztl cluster init', or use 'queztl cluster join'.");
-    }
-
-    /** Leaves out the key. */
-    @Override
-    public String toString() {
-        return "MemberFile[" + name + "]";
     }
 }

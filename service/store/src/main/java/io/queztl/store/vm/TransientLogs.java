@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 
 /** The logs of detached VMs that are not stored: {@code logs/NAME.log} in the cache folder. */
 public final class TransientLogs {
@@ -37,6 +38,14 @@ public final class TransientLogs {
             }
         }
         return Files.createTempFile(folder, ".", SUFFIX);
+    }
+
+    /** Returns the logs of all VMs that have a name. */
+    public static List<Path> all(Home home) throws IOException {
+        try (Stream<Path> files = Files.list(folder(home))) {
+            return files.filter(file -> String.valueOf(file.getFileName()).matches("[^.].*\\.log"))
+                    .toList();
+        }
     }
 
     private static Path folder(Home home) {

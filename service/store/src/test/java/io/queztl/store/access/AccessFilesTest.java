@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.api.access.AuditEntry;
 import io.queztl.api.access.TokenInfo;
+import io.queztl.base.Secret;
 import io.queztl.base.files.Home;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -81,7 +82,7 @@ class AccessFilesTest {
 
     @Test
     void remoteWithoutTls_mustBeOnLoopback() {
-        assertThatThrownBy(() -> new Remote("http://node.invalid:1", "a", null))
+        assertThatThrownBy(() -> new Remote("http://node.invalid:1", Secret.of("a"), null))
                 .hasMessageContaining("only for loopback");
     }
 }

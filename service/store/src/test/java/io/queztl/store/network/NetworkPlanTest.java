@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.resource.NetworkRequest;
+import io.queztl.base.Secret;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.devices.net.Endpoint;
@@ -50,7 +51,12 @@ class NetworkPlanTest {
 
     @BeforeEach
     void join() throws IOException {
-        new MemberFile(MemberFile.VERSION, "c1", "n2", new NodeAddress("127.0.0.2", 7450), "key")
+        new MemberFile(
+                        MemberFile.VERSION,
+                        "c1",
+                        "n2",
+                        new NodeAddress("127.0.0.2", 7450),
+                        Secret.of("key"))
                 .write(home());
         DataFolder.createPrivate(DataFolder.of(home()).resolve("networks"));
         Files.writeString(NetworkPlan.file(home()), PLAN);

@@ -224,5 +224,17 @@ class ApplianceDaemonTest {
                                 "-f",
                                 "volumes"))
                 .isEqualTo("volumes notes\n");
+
+        Path report = folder.resolve("report.tar.gz");
+        assertThat(
+                        laptop.done(
+                                "--remote=new",
+                                "appliance",
+                                "doctor",
+                                "--report=" + report,
+                                "--node=rack1"))
+                .isEqualTo(report + "\n");
+        assertThat(Tool.run("tar", "-xzOf", report.toString(), "queztl-report/cluster.txt"))
+                .containsPattern("self\" : \"rack1");
     }
 }

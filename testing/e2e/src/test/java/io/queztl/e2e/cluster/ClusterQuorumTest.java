@@ -77,7 +77,7 @@ class ClusterQuorumTest {
                 signal(hangs ? "STOP" : "KILL", daemon);
 
                 long begun = System.nanoTime();
-                assertThat(survivor.token(MINUTE)).startsWith("queztl1.");
+                assertThat(survivor.token(MINUTE).reveal()).startsWith("queztl1.");
                 System.out.printf(
                         "the leader %s: the next change took %d ms at time scale %s%n",
                         hangs ? "hangs" : "is killed",

@@ -211,6 +211,9 @@ final class WireNames {
         if (!(type instanceof Class<?> plain)) {
             return "the operation's result";
         }
+        if (plain.getSimpleName().equals("Secret")) { // by name: older releases lack the class
+            return "string";
+        }
         if (VmSpecJson.TEXTS.containsKey(plain) || !isOurs(plain)) {
             return switch (plain.getSimpleName()) {
                 case "int", "long", "Integer", "Long" -> "integer";

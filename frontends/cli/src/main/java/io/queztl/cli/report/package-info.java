@@ -1,0 +1,2 @@
+/** The archive of {@code queztl doctor --report}. */
+package io.queztl.cli.report;
