@@ -12,4 +12,12 @@
     <!-- For the boot class path of the VMs' processes. -->
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-hotspot</artifactId><version>${project.version}</version><scope>runtime</scope></dependency>
   </dependencies>
+  <build>
+    <pluginManagement>
+      <plugins>
+        <!-- The API's Javadoc is built even if a test of the release skips that of the other modules. -->
+        <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-javadoc-plugin</artifactId><configuration><skip>false</skip></configuration></plugin>
+      </plugins>
+    </pluginManagement>
+  </build>
 </project>

@@ -9,6 +9,7 @@ import io.queztl.e2e.support.LocalRegistry;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Tool;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.random.Seeds;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -47,7 +48,10 @@ class OutsideProjectTest {
     }
 
     private static Map<String, String> settings() {
+        // The Javadoc of the internal modules takes minutes, so only the long run has it.
+        String options = "-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xms512m -Dmaven.javadoc.skip=";
         return Map.of(
+                "MAVEN_OPTS", options + !Seeds.all(),
                 "GNUPGHOME",
                 libraries.toString(),
                 "QUEZTL_SIGNING_KEY",
@@ -113,7 +117,10 @@ class OutsideProjectTest {
                     .contains("<description>", "<license>", "<name>Tests &amp; Co</name>")
                     .contains("<url>https://example.org/queztl</url>", "<connection>scm:git:")
                     .doesNotContain("${");
-            List<String> jars = List.of(".jar", "-sources.jar", "-javadoc.jar");
+            List<String> jars = new ArrayList<>(List.of(".jar", "-sources.jar"));
+            if (Seeds.all() || id.equals("queztl")) {
+                jars.add("-javadoc.jar");
+            }
             for (String suffix : id.equals("queztl-parent") ? List.of(".pom") : jars) {
                 assertThat(release.artifact(id, suffix + ".sha1")).exists();
                 run(libraries, "gpg", "--verify", "" + release.artifact(id, suffix + ".asc"));
