@@ -91,6 +91,7 @@ rest umoci umoci
 rest setcap libcap2-bin
 rest restic restic
 rest bindfs bindfs
+rest systemd-analyze systemd
 long zsh zsh
 long fish fish
 long npm npm

@@ -18,12 +18,15 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Opens the cluster folders that testing/e2e/fixtures/write-cluster.sh had each version write. */
 class StoredClusterTest extends NodesFixture {
     @Test
     void folderOfVersion1_replaysItsLog_toTheStateThatVersion1Had() throws Exception {
-        ClusterState state = open(node(), 1);
+        ClusterState state = open(node(), "cluster-1", 1);
 
         assertThat(state.settings()).isEqualTo(Settings.NONE);
         assertThat(state.vms().values())
@@ -33,7 +36,7 @@ class StoredClusterTest extends NodesFixture {
     @Test
     void folderOfVersion2_hasItsSettingsLabelsAndPlacement() throws Exception {
         TestNode a = node();
-        ClusterState state = open(a, 2);
+        ClusterState state = open(a, "cluster-2", 2);
 
         assertThat(state.settings().get(Setting.CPU_OVERCOMMIT)).isEqualTo("2.5");
         assertThat(state.settings().labels("a")).isEqualTo(Map.of("zone", "z"));
@@ -53,20 +56,27 @@ class StoredClusterTest extends NodesFixture {
                                 PlacementSpec.class));
     }
 
-    @Test
-    void folderOfVersion3_hasItsBoundOnTheLoss() throws Exception {
-        assertThat(open(node(), 3).settings().get(Setting.FAILOVER_MAX_LOSS)).isEqualTo("90");
+    @ParameterizedTest
+    @CsvSource({"cluster-3, 3", "c576597b/cluster-3, 4"})
+    void folderOfVersion3_hasItsBoundOnTheLoss(String archive, int supported) throws Exception {
+        assertThat(open(node(), archive, supported).settings().get(Setting.FAILOVER_MAX_LOSS))
+                .isEqualTo("90");
     }
 
-    @Test
-    void folderOfVersion4_hasItsTokens() throws Exception {
-        assertThat(open(node(), 4).settings().tokens().values())
+    @ParameterizedTest
+    @ValueSource(strings = {"cluster-4", "c576597b/cluster-4"})
+    void folderOfVersion4_hasItsTokens(String archive) throws Exception {
+        assertThat(open(node(), archive, 4).settings().tokens().values())
                 .extracting(token -> token.name() + " " + token.revoked())
                 .containsExactlyInAnyOrder("early false", "late true");
     }
 
-    /** Starts a node on a stored folder, checks what all versions have, and returns the state. */
-    private ClusterState open(TestNode a, int version) throws Exception {
+    /**
+     * Starts a node on a stored folder, checks what all versions have, and returns the state.
+     *
+     * @param version the highest that the folder's writer supported
+     */
+    private ClusterState open(TestNode a, String archive, int version) throws Exception {
         Path data = DataFolder.createPrivate(DataFolder.of(a.home));
         Process tar =
                 new ProcessBuilder(
@@ -74,7 +84,7 @@ class StoredClusterTest extends NodesFixture {
                                 "-C",
                                 data.toString(),
                                 "-xzf",
-                                "../../testing/e2e/fixtures/cluster-%d.tar.gz".formatted(version))
+                                "../../testing/e2e/fixtures/%s.tar.gz".formatted(archive))
                         .redirectError(ProcessBuilder.Redirect.INHERIT)
                         .start();
         assertThat(tar.waitFor()).isZero();

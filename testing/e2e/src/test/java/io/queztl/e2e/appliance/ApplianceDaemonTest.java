@@ -2,6 +2,7 @@ package io.queztl.e2e.appliance;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.base.QueztlVersion;
 import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
@@ -35,6 +36,10 @@ class ApplianceDaemonTest {
     private static final String FIXTURE_TOKEN =
             "a7c7c1c539adeeffa53a392ebe17385c4c76c63605a7d687b03bedac4c36a2a5";
 
+    private static final String DATE = "20261230.120000";
+    private static final String BROKEN = "1000010000.20270131.090000";
+    private static final String WORKING = "1000005000.20270131.100000";
+
     @TempDir Path folder = Path.of("");
 
     private final String subnet =
@@ -44,13 +49,13 @@ class ApplianceDaemonTest {
                             ThreadLocalRandom.current().nextInt(250));
     private final List<FakeSystem> systems = new ArrayList<>();
 
-    /** A real daemon on a system that reboots at once, and on which version 3 fails. */
+    /** A real daemon on a system that reboots at once, and on which {@link #BROKEN} fails. */
     private final class FakeSystem {
         final Path root = folder.resolve("" + systems.size());
         final String host = subnet + (systems.size() + 1);
         final ServerSocketChannel socket = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
         final Process daemon;
-        private String version = "1";
+        private String version = DATE;
         private String next = "";
         private int boots;
 
@@ -92,9 +97,9 @@ class ApplianceDaemonTest {
                     BufferedReader in =
                             new BufferedReader(Channels.newReader(client, StandardCharsets.UTF_8));
                     switch (in.readLine()) {
-                        case "update" -> next = in.lines().toList().get(1).substring(0, 1);
+                        case "update" -> next = in.lines().toList().get(1).split(" ", 2)[0];
                         case "reboot" -> {
-                            version = next.equals("3") ? version : next;
+                            version = next.equals(BROKEN) ? version : next;
                             boots++;
                         }
                         default -> {}
@@ -134,10 +139,11 @@ class ApplianceDaemonTest {
         }
     }
 
-    private String update(int version) throws IOException {
+    private String update(String version, String name) throws IOException {
         return Files.writeString(
                         folder.resolve("update"),
-                        "queztl-update 1\n" + version + " ".repeat(300_000))
+                        "queztl-update 1\n%s id 1 sum 1 sum %s\n".formatted(version, name)
+                                + " ".repeat(300_000))
                 .toString();
     }
 
@@ -166,18 +172,25 @@ class ApplianceDaemonTest {
             }
         }
 
-        Queztl.Result failed = laptop.run("--remote=a", "appliance", "update", update(3));
+        Queztl.Result failed =
+                laptop.run("--remote=a", "appliance", "update", update(BROKEN, "0.10.0-late"));
         assertThat(failed.err())
-                .contains("b: draining", "node 'b': version 3 did not become ready")
+                .contains(
+                        "b: draining",
+                        "node 'b': version 0.10.0-late did not become ready, so " + DATE)
                 .doesNotContain("a: rebooting");
         assertThat(failed.status()).isEqualTo(12);
-        assertThat(laptop.done("--remote=a", "appliance", "update", update(2)))
-                .isEqualTo("b runs version 2\na runs version 2\n");
+        assertThat(laptop.done("--remote=a", "appliance", "update", update(WORKING, "0.5.0-new")))
+                .isEqualTo("b runs version 0.5.0-new\na runs version 0.5.0-new\n");
         String operator =
                 laptop.done("--remote=b", "token", "create", "o", "--role=operator").strip();
         laptop.done(second.add("o", operator));
         assertThat(laptop.done("--remote=o", "appliance", "status"))
-                .containsPattern("(?m)^a +2 +- +ready");
+                .containsPattern(
+                        "(?m)^a +\\Q%s-20270131.100000\\E +- +ready".formatted(QueztlVersion.TEXT));
+        assertThat(laptop.done("--remote=o", "appliance", "status", "--json"))
+                .as("what a client of c576597b compares with its update")
+                .containsPattern("\"version\": ?\"" + WORKING);
         laptop.refused(16, "needs the role admin", "--remote=o", "appliance", "reboot", "a");
         laptop.refused(16, "needs the role admin", "--remote=o", "appliance", "df");
     }

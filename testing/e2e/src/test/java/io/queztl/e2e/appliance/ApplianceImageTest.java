@@ -6,6 +6,7 @@ import com.sun.net.httpserver.HttpServer;
 import io.queztl.e2e.support.ExampleImages;
 import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.OwnFolders;
+import io.queztl.e2e.support.PreviousRelease;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
 import io.queztl.node.appliance.UpdateFile;
@@ -18,6 +19,7 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.Callable;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -44,23 +46,44 @@ class ApplianceImageTest {
         return new OwnFolders(folder);
     }
 
+    private static Path builds() {
+        return Path.of(System.getProperty("queztl.test.appliance", built.toString()));
+    }
+
+    private static void build(Path checkout, Path output, String... options) throws Exception {
+        ProcessBuilder build =
+                new ProcessBuilder(checkout + "/dev", "appliance", "--output=" + output);
+        build.command().addAll(List.of(options));
+        build.environment().put("XDG_DATA_HOME", builds().toString());
+        Tool.run(build);
+    }
+
     /** Returns a file of a build. Version 3 has a daemon that does not start, and a short trial. */
     private static Path image(int version, String file) throws Exception {
-        Path all = Path.of(System.getProperty("queztl.test.appliance", built.toString()));
-        Path output = all.resolve("" + version);
+        Path output = builds().resolve("" + version);
         if (!Files.exists(output.resolve("queztl.update"))) {
-            ProcessBuilder build =
-                    new ProcessBuilder(
-                            Launcher.ROOT + "/dev",
-                            "appliance",
-                            "--version=" + version,
-                            "--output=" + output);
-            build.environment().put("XDG_DATA_HOME", all.toString());
+            List<String> options = new ArrayList<>(List.of("--version=" + version));
             if (version == 3) {
-                build.command()
-                        .add("--add=" + Launcher.ROOT + "/testing/e2e/fixtures/broken-appliance");
+                options.add("--add=" + Launcher.ROOT + "/testing/e2e/fixtures/broken-appliance");
             }
-            Tool.run(build);
+            build(Launcher.ROOT, output, options.toArray(String[]::new));
+        }
+        return output.resolve(file);
+    }
+
+    /** Returns a file that a checkout builds with its default version, and with the same key. */
+    private static Path image(Callable<Path> checkout, String name, String file) throws Exception {
+        Path output = builds().resolve(name);
+        if (!Files.exists(output.resolve("queztl.update"))) {
+            Path root = checkout.call();
+            Path cache = Path.of("target/appliance/cache");
+            if (!root.equals(Launcher.ROOT) && !Files.exists(root.resolve(cache))) {
+                // Debian is installed only once.
+                Files.createDirectories(root.resolve("target/appliance"));
+                Files.createSymbolicLink(
+                        root.resolve(cache), Files.createDirectories(Launcher.ROOT.resolve(cache)));
+            }
+            build(root, output);
         }
         return output.resolve(file);
     }
@@ -121,6 +144,45 @@ class ApplianceImageTest {
                 .isEmpty();
         machine.done("appliance", "poweroff");
         machine.awaitOff();
+    }
+
+    @Test
+    void applianceOfThePreviousRelease_bootsAndKeepsTodaysUpdate_fromItsOwnCommandLine()
+            throws Exception {
+        Path previous = image(PreviousRelease::checkout, "previous", "queztl.img");
+        UpdateFile update = UpdateFile.of(image(() -> Launcher.ROOT, "today", "queztl.update"));
+        Machine machine = machine().with(previous);
+        machine.start(machine.disk, machine.seed(""));
+        machine.awaitReady();
+        String date = machine.await("Queztl (\\d{8}\\.\\d{6}) on m11");
+        machine.addRemote(Machine.TOKEN);
+
+        OwnFolders released = new OwnFolders(folder, PreviousRelease.launcher().command(List.of()));
+        assertThat(released.done(machine.remote("appliance", "update", update.path().toString())))
+                .isEqualTo("m11 runs version " + update.version() + "\n");
+
+        assertThat(update.name()).matches("\\d+\\.\\d+\\.\\d+.*-\\d{8}\\.\\d{6}");
+        machine.await(Pattern.quote("Queztl " + update.name() + " on m11"));
+        assertThat(machine.done("appliance", "status"))
+                .containsPattern("m11 +\\Q%s\\E +- +ready".formatted(update.name()));
+        assertThat(machine.ssh("cat /etc/os-release"))
+                .contains("PRETTY_NAME=\"Queztl " + update.name());
+        assertThat(machine.ssh("ls /boot/EFI/Linux").lines())
+                .as("entries without a counter of tries")
+                .containsExactlyInAnyOrder(
+                        "queztl_" + date + ".efi", "queztl_" + update.version() + ".efi");
+        assertThat(machine.ssh("bootctl list --no-pager | grep -m 1 title:"))
+                .contains(update.name(), "(default)");
+        refused(machine, "not newer", previous.resolveSibling("queztl.update").toString());
+
+        // Queztl discards what the second serial port prints, so its driver is asked.
+        assertThat(machine.ssh("stty -F /dev/ttyS1 speed; grep ^1: /proc/tty/driver/serial"))
+                .containsPattern("(?s)115200.*16550A.* tx:\\d{3,} ");
+        assertThat(machine.ssh("systemctl show -P NRestarts queztl-console; systemctl -q --failed"))
+                .isEqualTo("0\n");
+        int shown = machine.screens();
+        machine.type("");
+        machine.await("(?s)(?>.*?State:){%d}".formatted(shown + 1));
     }
 
     @Test

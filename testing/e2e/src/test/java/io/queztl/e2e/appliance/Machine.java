@@ -150,6 +150,11 @@ final class Machine {
         return Texts.await(process(), console, pattern);
     }
 
+    /** Returns how often the serial console has shown the state. */
+    int screens() throws IOException {
+        return Texts.read(console).split("State:", -1).length - 1;
+    }
+
     void type(String line) throws IOException {
         process().getOutputStream().write((line + "\r").getBytes(StandardCharsets.UTF_8));
         process().getOutputStream().flush();

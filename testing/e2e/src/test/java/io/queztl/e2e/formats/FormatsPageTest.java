@@ -13,6 +13,8 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** The table in docs/formats/README.md is complete, and what it names exists. */
 class FormatsPageTest {
@@ -77,13 +79,15 @@ class FormatsPageTest {
         }
     }
 
-    @Test
-    void everyFileOfTheRelease_isInTheTable() throws IOException {
+    @ParameterizedTest
+    @EnumSource
+    void everyFileOfTheRelease_isInTheTable(Release release) throws IOException {
         List<String> named =
                 rows().stream().flatMap(row -> all(LINK, row.fixture).stream()).toList();
-        for (String file : requireNonNull(Release.file("").toFile().list())) {
+        for (String file : requireNonNull(release.file("").toFile().list())) {
             if (!file.equals("README.md")) {
-                assertThat(named).contains("../../testing/e2e/fixtures/bdf240bc/" + file);
+                assertThat(named)
+                        .contains("../../testing/e2e/fixtures/" + release.commit() + "/" + file);
             }
         }
     }

@@ -10,21 +10,25 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** The files that the last release wrote; their folder's README says how. */
-final class Release {
-    private static final Path FOLDER = Path.of("fixtures/bdf240bc").toAbsolutePath();
+/** The files that a release wrote; their folder's README says how. */
+public enum Release {
+    BDF240BC,
+    C576597B;
 
-    private Release() {}
+    public String commit() {
+        return name().toLowerCase(Locale.ROOT);
+    }
 
-    static Path file(String name) {
-        return FOLDER.resolve(name);
+    public Path file(String name) {
+        return Path.of("fixtures", commit(), name).toAbsolutePath();
     }
 
     /** Unpacks an archive whose data folder, {@code data/queztl}, also serves for sockets. */
-    static void unpack(String archive, Path folder) throws IOException, InterruptedException {
+    void unpack(String archive, Path folder) throws IOException, InterruptedException {
         Tool.run(
                 "tar", "-C", folder.toString(), "--no-same-owner", "-xf", file(archive).toString());
         Files.setPosixFilePermissions(

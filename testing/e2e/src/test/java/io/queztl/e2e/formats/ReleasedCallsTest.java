@@ -59,7 +59,7 @@ class ReleasedCallsTest {
 
     @Test
     void everyCallOfTheRelease_passesThroughWhole() throws IOException {
-        String[] calls = Files.readString(Release.file("calls.txt")).split("\n(?=#)", -1);
+        String[] calls = Files.readString(Release.BDF240BC.file("calls.txt")).split("\n(?=#)", -1);
         assertThat(calls).hasSizeGreaterThan(WireNames.SERVED.size());
         for (String call : calls) {
             List<String> lines = call.lines().toList();

@@ -32,7 +32,7 @@ class ReleasedNamesTest {
 
     @Test
     void everyNameOfTheRelease_remains() throws IOException {
-        List<String> lost = new ArrayList<>(Files.readAllLines(Release.file("wire-names.txt")));
+        List<String> lost = new ArrayList<>(Files.readAllLines(Release.BDF240BC.file("wire-names.txt")));
         assertThat(lost).isNotEmpty();
         lost.removeAll(WireNames.all());
         assertThat(lost).as("renamed, removed or changed; see docs/formats/README.md").isEmpty();
@@ -58,7 +58,7 @@ class ReleasedNamesTest {
     @Test
     void everyChangeInRaftsLog_isReadAndWrittenWhole() throws Exception {
         LedgerFormat format = new LedgerFormat(HOME, ClusterState.VERSION);
-        List<String> entries = Files.readAllLines(Release.file("changes.jsonl"));
+        List<String> entries = Files.readAllLines(Release.BDF240BC.file("changes.jsonl"));
         assertThat(entries).isNotEmpty();
         for (String line : entries) {
             Entry entry = format.readEntry(line);
@@ -75,10 +75,10 @@ class ReleasedNamesTest {
 
     @Test
     void everySmallFile_isReadAndWrittenWhole() throws Exception {
-        String[] names = requireNonNull(Release.file("records").toFile().list());
+        String[] names = requireNonNull(Release.BDF240BC.file("records").toFile().list());
         assertThat(WireNames.FILES).containsKeys(names);
         for (String name : names) {
-            Path file = Release.file("records/" + name);
+            Path file = Release.BDF240BC.file("records/" + name);
             Record read = VmFile.read(file, requireNonNull(WireNames.FILES.get(name)));
             Release.assertKeeps(VmFile.text(read), Files.readString(file));
         }

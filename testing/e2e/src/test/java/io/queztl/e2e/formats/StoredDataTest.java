@@ -47,7 +47,7 @@ class StoredDataTest {
 
     @BeforeEach
     void unpack() throws Exception {
-        Release.unpack("data.tar.xz", folder);
+        Release.BDF240BC.unpack("data.tar.xz", folder);
     }
 
     @AfterEach

@@ -48,7 +48,7 @@ class StoredLinuxTest {
 
     @Test
     void guest_resumesWithItsAgentShareDiskNetworkAndCommand() throws Exception {
-        Release.unpack("linux.tar.xz", folder);
+        Release.BDF240BC.unpack("linux.tar.xz", folder);
         List<String> launcher = new ArrayList<>(Queztl.command());
         launcher.add(1, "XDG_CACHE_HOME=" + folder.resolve("empty-cache"));
         OwnFolders own = new OwnFolders(folder.resolve("data"), launcher);
@@ -84,7 +84,7 @@ class StoredLinuxTest {
     }
 
     private static String recorded(String name) throws IOException {
-        return Files.readString(Release.file(name), ISO_8859_1);
+        return Files.readString(Release.BDF240BC.file(name), ISO_8859_1);
     }
 
     private static String afterFirstLine(String bytes) {

@@ -1,0 +1,220 @@
+package io.queztl.e2e.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.api.CheckpointInfo;
+import io.queztl.base.QueztlVersion;
+import io.queztl.base.files.FileTrees;
+import io.queztl.base.files.Home;
+import io.queztl.base.process.ProcessText;
+import io.queztl.e2e.support.Launcher;
+import io.queztl.e2e.support.OwnFolders;
+import io.queztl.e2e.support.PreviousRelease;
+import io.queztl.e2e.support.ServedNodes;
+import io.queztl.node.Nodes;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmStore;
+import io.queztl.testkit.LongTest;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Upgrades a cluster of the previous release. Each node runs Queztl through a link, so that an
+ * upgrade takes the jars from under its processes, as a package manager does.
+ */
+@LongTest
+class RollingUpgradeTest {
+    private static final List<String> NODES = List.of("a", "b", "c");
+    private static final String OLD = PreviousRelease.VERSION;
+    private static final String NEW = QueztlVersion.TEXT;
+    private static final Duration PATIENCE = Duration.ofMinutes(10);
+
+    // Short, because the paths of sockets are limited.
+    private final Path folder = Files.createTempDirectory(Path.of("/tmp"), "qu");
+    private final String subnet = "127.98.%d.".formatted(ThreadLocalRandom.current().nextInt(250));
+
+    RollingUpgradeTest() throws IOException {}
+
+    @AfterEach
+    void removeNodes() {
+        NODES.forEach(this::cutPower);
+        FileTrees.deleteQuietly(folder);
+    }
+
+    private OwnFolders on(String node) {
+        List<String> launcher =
+                new Launcher(folder.resolve(node + ".installed/queztl"), "off").command(List.of());
+        launcher.add(1, "QUEZTL_CLUSTER_TIME_SCALE=" + ServedNodes.timeScale());
+        return new OwnFolders(folder.resolve(node), launcher);
+    }
+
+    private Home home(String node) {
+        return new Home(Map.copyOf(on(node).builder().environment()));
+    }
+
+    /** Runs a command whose first arguments have no spaces. */
+    private String done(String node, String words, String... more) throws Exception {
+        System.out.printf("%s on %s: queztl %s%n", Instant.now(), node, words);
+        return on(node).done(
+                        Stream.concat(Stream.of(words.split(" ", -1)), Stream.of(more))
+                                .toArray(String[]::new));
+    }
+
+    private void install(String node, Path checkout) throws IOException {
+        Files.move(
+                Files.createSymbolicLink(folder.resolve("link"), checkout),
+                folder.resolve(node + ".installed"),
+                StandardCopyOption.ATOMIC_MOVE);
+    }
+
+    private List<ProcessHandle> processes(String node) {
+        String own = folder.resolve(node).toString();
+        return ProcessHandle.allProcesses()
+                .filter(each -> own.equals(ProcessText.environment(each).get("XDG_RUNTIME_DIR")))
+                .toList();
+    }
+
+    /** A daemon and its link start each other again. */
+    private void cutPower(String node) {
+        while (!processes(node).isEmpty()) {
+            processes(node).forEach(ProcessHandle::destroyForcibly);
+        }
+    }
+
+    /** Does what docs/use/cluster.md says. */
+    private void upgrade(String node) throws Exception {
+        install(node, Launcher.ROOT);
+        assertThat(done(node, "ps")).as("a new command and the old daemon").contains("counter");
+        for (ProcessHandle each : processes(node)) {
+            if (ProcessText.commandLine(each).contains("daemon")) {
+                each.destroy();
+                await("the end of the daemon", () -> ProcessText.environment(each).isEmpty());
+            }
+        }
+        done(node, "cluster status");
+    }
+
+    private void await(String what, Callable<Boolean> condition) throws Exception {
+        long end = System.nanoTime() + PATIENCE.toNanos();
+        while (!condition.call()) {
+            assertThat(end - System.nanoTime()).as(what).isPositive();
+            Thread.sleep(1000);
+        }
+    }
+
+    /** Waits until a node shows these versions of a, b and c. */
+    private void awaitVersions(String node, String... versions) throws Exception {
+        StringBuilder json = new StringBuilder("(?s).*\"quorum\": ?true");
+        StringBuilder text = new StringBuilder();
+        for (int i = 0; i < versions.length; i++) {
+            json.append(
+                    ".*\"reachable\": ?true[^}]*\"version\": ?\"\\Q%s\\E\"".formatted(versions[i]));
+            text.append("\n%s .* ready +\\Q%s\\E  .*".formatted(NODES.get(i), versions[i]));
+        }
+        await(
+                "the versions " + List.of(versions),
+                () -> done(node, "cluster status --json").matches(json + ".*"));
+        assertThat(done(node, "cluster status")).containsPattern(text.toString());
+    }
+
+    private boolean runs(String node, String vm) {
+        return VmStore.of(home(node)).find(vm) instanceof StoredVm stored
+                && FailingCluster.hasStarted(stored);
+    }
+
+    /** Has the VM "db" fail over from one node to another, with what it has just written. */
+    private void failOver(String from, String to) throws Exception {
+        done(from, "exec db sh -c", "echo " + from + " >/written; busybox sync");
+        Instant written = Instant.now();
+        done(from, "cluster label " + to + " db");
+        await(
+                "a checkpoint",
+                () ->
+                        Nodes.of(home(from)).get("db").checkpoint() instanceof CheckpointInfo last
+                                && last.nodes().contains(to)
+                                && Instant.parse(last.taken()).isAfter(written));
+        done(from, "cluster label " + from + " --rm db");
+        cutPower(from);
+        await("the failover to " + to, () -> runs(to, "db"));
+        assertThat(done(to, "exec db busybox cat /written")).isEqualTo(from + "\n");
+    }
+
+    @Test
+    void nodeByNode_showsBothVersions_andVmsRunMigrateFailOverAndRestoreBetweenThem()
+            throws Exception {
+        Path previous = PreviousRelease.checkout();
+        for (String node : NODES) {
+            Files.createDirectory(folder.resolve(node));
+            install(node, previous);
+            String self =
+                    "--name %s --address %s%d".formatted(node, subnet, NODES.indexOf(node) + 1);
+            if (node.equals("a")) {
+                done(node, "cluster init " + self);
+            } else {
+                done(node, "cluster join " + self, done("a", "cluster token").strip());
+            }
+        }
+        String image = CountingVm.storeImage(home("b"));
+        done("a", "network create lab");
+        done("a", "cluster label b db");
+        done(
+                "a",
+                "run -d --name counter --node a -m 128M --network lab --exec",
+                ServedNodes.COUNTER.replace("0.2", "2"));
+        done(
+                "b",
+                "run -d --name db --ha --node-label db -m 128M --network lab "
+                        + image
+                        + " busybox sleep 100000");
+        String boot = done("a", "exec counter cat /proc/sys/kernel/random/boot_id");
+        done("a", "snapshot counter old");
+
+        upgrade("a");
+        awaitVersions("a", NEW, OLD, OLD);
+        awaitVersions("b", NEW, OLD, OLD);
+        done("b", "exec counter ping -c 1 -W 120 db");
+        assertThat(on("a").run("run", "--nodes", "2", "-m", "256M", "--exec", "true").err())
+                .contains("'b' has Queztl " + OLD, "finish the upgrade");
+
+        // The old process under the new daemon, then new to old, and old to new.
+        done("a", "migrate counter");
+        done("a", "snapshot counter new");
+        done("a", "cluster drain a");
+        assertThat(runs("a", "counter")).isFalse();
+        done("a", "cluster drain --undo a");
+        done("b", "migrate counter a");
+
+        for (Map.Entry<String, String> each : Map.of("old", "a", "new", "c").entrySet()) {
+            String node = each.getValue();
+            done(node, "restore -d --name copy --node " + node, each.getKey());
+            assertThat(runs(node, "copy")).isTrue();
+            assertThat(done(node, "exec copy cat /proc/sys/kernel/random/boot_id")).isEqualTo(boot);
+            done(node, "rm -f copy");
+        }
+
+        failOver("b", "a");
+        install("b", Launcher.ROOT);
+        awaitVersions("b", NEW, NEW, OLD);
+        done("a", "migrate counter b");
+        failOver("a", "c");
+        awaitVersions("a", NEW, NEW, OLD);
+
+        upgrade("c");
+        awaitVersions("c", NEW, NEW, NEW);
+        assertThat(done("a", "exec db busybox cat /written")).isEqualTo("a\n");
+        done("c", "exec counter ping -c 1 -W 120 db");
+        assertThat(done("c", "exec counter cat /proc/sys/kernel/random/boot_id")).isEqualTo(boot);
+        assertThat(ServedNodes.count(done("c", "logs counter"))).isPositive();
+    }
+}
