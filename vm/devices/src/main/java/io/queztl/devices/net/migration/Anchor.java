@@ -1,7 +1,6 @@
 package io.queztl.devices.net.migration;
 
 import io.queztl.linux.ListenAddress;
-import io.queztl.linux.Log;
 import io.queztl.linux.PendingConnections;
 import java.io.IOException;
 import java.net.BindException;
@@ -9,10 +8,8 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
-import java.net.UnknownHostException;
 import java.util.List;
 import java.util.concurrent.Semaphore;
-import org.jspecify.annotations.Nullable;
 
 /** Accepts the relay connections for the interfaces of a migration's source. */
 final class Anchor implements AutoCloseable {
@@ -48,7 +45,7 @@ final class Anchor implements AutoCloseable {
     }
 
     private static ServerSocket listen(AnchorSettings settings) throws IOException {
-        InetAddress host = localAddress(settings.host());
+        InetAddress host = ListenAddress.of(settings.host());
         for (int port = settings.firstPort(); port <= settings.lastPort(); port++) {
             ServerSocket server = new ServerSocket();
             try {
@@ -62,20 +59,6 @@ final class Anchor implements AutoCloseable {
                 ("cannot relay the VM's connections: ports %d to %d of %s are all in use; try again"
                                 + " when the anchors of earlier migrations have ended")
                         .formatted(settings.firstPort(), settings.lastPort(), settings.host()));
-    }
-
-    /** A confined process loses its resolver when the host replaces {@code resolv.conf}. */
-    private static @Nullable InetAddress localAddress(String host) throws IOException {
-        try {
-            return ListenAddress.of(host);
-        } catch (UnknownHostException e) {
-            Log.warn(
-                    Anchor.class,
-                    ("cannot resolve this node's name '%s'; the relay for the VM's"
-                                    + " connections listens on all interfaces")
-                            .formatted(host));
-            return null;
-        }
     }
 
     private void accept() {
