@@ -32,7 +32,8 @@ class ReleasedNamesTest {
 
     @Test
     void everyNameOfTheRelease_remains() throws IOException {
-        List<String> lost = new ArrayList<>(Files.readAllLines(Release.BDF240BC.file("wire-names.txt")));
+        List<String> lost =
+                new ArrayList<>(Files.readAllLines(Release.BDF240BC.file("wire-names.txt")));
         assertThat(lost).isNotEmpty();
         lost.removeAll(WireNames.all());
         assertThat(lost).as("renamed, removed or changed; see docs/formats/README.md").isEmpty();

@@ -51,7 +51,8 @@ class OutsideProjectTest {
         // The Javadoc of the internal modules takes minutes, so only the long run has it.
         String options = "-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xms512m -Dmaven.javadoc.skip=";
         return Map.of(
-                "MAVEN_OPTS", options + !Seeds.all(),
+                "MAVEN_OPTS",
+                options + !Seeds.all(),
                 "GNUPGHOME",
                 libraries.toString(),
                 "QUEZTL_SIGNING_KEY",
