@@ -7,6 +7,7 @@ import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.cluster.NodeLending;
 import io.queztl.api.rpc.RpcServer;
 import io.queztl.base.QueztlVersion;
+import io.queztl.base.Secret;
 import io.queztl.base.files.Home;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.NodeHealth;
@@ -27,12 +28,12 @@ class NodesPartTest {
     /** A member that lends whatever it is asked for. */
     private record Lender(String node) implements NodeLending {
         @Override
-        public List<Loan> borrow(int count, Share share, String key) {
+        public List<Loan> borrow(int count, Share share, Secret key) {
             throw new AssertionError("only runners borrow");
         }
 
         @Override
-        public Loan lend(Share share, String key) {
+        public Loan lend(Share share, Secret key) {
             return new Loan(node, node, 1);
         }
     }
@@ -74,9 +75,9 @@ class NodesPartTest {
                                 1,
                                 _ -> {},
                                 new VmShares()))) {
-            assertThat(part.borrow(1, share, "key"))
+            assertThat(part.borrow(1, share, new Secret("key")))
                     .containsExactly(new NodeLending.Loan("same", "same", 1));
-            assertThatThrownBy(() -> part.borrow(2, share, "key"))
+            assertThatThrownBy(() -> part.borrow(2, share, new Secret("key")))
                     .hasMessageContainingAll(
                             "'old' has Queztl 0.1.0-SNAPSHOT",
                             QueztlVersion.TEXT + " here",

@@ -52,7 +52,7 @@ public final class MigrationException extends IOException {
 
     static String describe(Throwable e) {
         return switch (e) {
-            case BufferUnderflowException _ -> malformed("a frame is too short").getMessage();
+            case BufferUnderflowException _ -> Reasons.of(malformed("a frame is too short"));
             case InterruptedException _ -> "the migration was interrupted";
             case OutOfMemoryError _ -> "there is not enough memory for the migration";
             default -> Reasons.withFile(e);
