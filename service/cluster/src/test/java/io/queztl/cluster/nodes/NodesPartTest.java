@@ -75,9 +75,9 @@ class NodesPartTest {
                                 1,
                                 _ -> {},
                                 new VmShares()))) {
-            assertThat(part.borrow(1, share, new Secret("key")))
+            assertThat(part.borrow(1, share, Secret.of("key")))
                     .containsExactly(new NodeLending.Loan("same", "same", 1));
-            assertThatThrownBy(() -> part.borrow(2, share, new Secret("key")))
+            assertThatThrownBy(() -> part.borrow(2, share, Secret.of("key")))
                     .hasMessageContainingAll(
                             "'old' has Queztl 0.1.0-SNAPSHOT",
                             QueztlVersion.TEXT + " here",
