@@ -1,10 +1,10 @@
 package io.queztl.cli;
 
-import io.queztl.base.Redaction;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.report.BugReport;
 import io.queztl.cli.report.ReportFile;
+import io.queztl.linux.Redaction;
 import io.queztl.runner.ExitStatus;
 import java.io.IOException;
 import java.util.Base64;

@@ -2,9 +2,9 @@ package io.queztl.daemon;
 
 import io.queztl.api.access.AuditEntry;
 import io.queztl.api.access.AuditEntry.Result;
-import io.queztl.base.Redaction;
 import io.queztl.base.Secret;
 import io.queztl.linux.Log;
+import io.queztl.linux.Redaction;
 import io.queztl.store.access.AuditLog;
 import java.io.IOException;
 import java.time.Instant;

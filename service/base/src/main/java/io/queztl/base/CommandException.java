@@ -1,5 +1,6 @@
 package io.queztl.base;
 
+import io.queztl.linux.Redaction;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -64,7 +64,8 @@ public record LogEntry(
         return new LogEntry(Instant.now(), level, source, vm, List.copyOf(text));
     }
 
-    static String oneLine(String text) {
+    static String oneLine(String message) {
+        String text = Redaction.apply(message);
         String cut =
                 text.length() <= MAX_CHARS
                         ? text

@@ -50,6 +50,14 @@ class LogTest {
     }
 
     @Test
+    void passwordInAForeignException_reachesNeitherLogNorEvents() {
+        Log.error(LogTest.class, "cannot reach http://me:hush@a", new IOException("s3://k:hush@b"));
+
+        assertThat(entries.getFirst().timed()).contains("s3://k:***@b").doesNotContain("hush");
+        assertThat(events).containsExactly("cannot reach http://me:***@a");
+    }
+
+    @Test
     void foreignText_forgesNoLine_andIsCut() {
         String hostile = "a\r\nb\033[2J" + Character.toString(0x2028) + "c" + "x".repeat(99_999);
         Log.error(LogTest.class, hostile, new IllegalStateException(hostile));

@@ -1,7 +1,7 @@
 package io.queztl.cli.report;
 
-import io.queztl.base.Redaction;
 import io.queztl.linux.Reasons;
+import io.queztl.linux.Redaction;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

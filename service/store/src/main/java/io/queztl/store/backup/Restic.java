@@ -1,9 +1,9 @@
 package io.queztl.store.backup;
 
 import io.queztl.api.backup.BackupPlace;
-import io.queztl.base.Redaction;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostProgram;
+import io.queztl.linux.Redaction;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.charset.StandardCharsets;

@@ -1,13 +1,15 @@
-package io.queztl.base;
+package io.queztl.linux;
 
 import java.util.regex.Pattern;
 
 /**
- * Hides the secrets that can be recognized within a text, and so need not be a {@link Secret}: the
+ * Hides the secrets that can be recognized within a text, and so need not be a {@code Secret}: the
  * logins of URLs, and join tokens. It is for text from users and other programs that a message
  * quotes.
  */
 public final class Redaction {
+    private static final String HIDDEN = "***";
+
     private Redaction() {}
 
     /** Compiled on first use: most messages need none. */
@@ -23,15 +25,15 @@ public final class Redaction {
         static final Pattern JOIN_TOKEN = Pattern.compile("queztl1\\.[\\w.-]{20,}");
     }
 
-    /** Returns the text with {@link Secret#HIDDEN} in place of each such secret. */
+    /** Returns the text with three stars in place of each such secret. */
     public static String apply(String text) {
         String shown = text;
         if (shown.contains("://") && shown.contains("@")) {
-            shown = Patterns.PASSWORD.matcher(shown).replaceAll("$1" + Secret.HIDDEN + "@");
-            shown = Patterns.TOKEN_AS_USER.matcher(shown).replaceAll("$1" + Secret.HIDDEN + "@");
+            shown = Patterns.PASSWORD.matcher(shown).replaceAll("$1" + HIDDEN + "@");
+            shown = Patterns.TOKEN_AS_USER.matcher(shown).replaceAll("$1" + HIDDEN + "@");
         }
         return shown.contains("queztl1.")
-                ? Patterns.JOIN_TOKEN.matcher(shown).replaceAll(Secret.HIDDEN)
+                ? Patterns.JOIN_TOKEN.matcher(shown).replaceAll(HIDDEN)
                 : shown;
     }
 }
