@@ -120,8 +120,8 @@ class UpdateFormatTest {
                         "999.999.999 20270101.000000")) {
             String version = build("system_version " + each);
             assertThat(version).hasSizeLessThanOrEqualTo(LONGEST_VERSION);
-            assertThat(Tool.run("systemd-analyze", "compare-versions", version, earlier))
-                    .isEqualTo("%s > %s\n", version, earlier);
+            // With an operator, the status is 0 only if the relation holds.
+            Tool.run("systemd-analyze", "compare-versions", version, "gt", earlier);
             earlier = version;
         }
         assertThat(build("system_version 0.5.1000 20270101.000000 || echo refused"))
