@@ -48,6 +48,7 @@ class ToolDownloadTest {
     private static final String MVN =
             """
             #!/bin/sh
+            case $1 in -Dqueztl.version=*) shift ;; esac
             case $* in
                 *package*) echo the reason; exit 1 ;;
                 *) echo "Apache Maven 3.9.0 $*" ;;
