@@ -87,7 +87,7 @@ class StoredNodeTest {
         assertThat(status).content().contains(text("fingerprint")).doesNotContain("Login code");
 
         assertThat(own.done("--remote=lab", "audit"))
-                .containsPattern("seed .*revoke +revoked +done")
+                .containsPattern("seed .* done +access.revokeToken +revoked")
                 .containsPattern("viewer .* refused");
         own.refused(16, "needs the role", "--remote=viewer", "volume", "create", "refused");
         own.refused(

@@ -55,7 +55,8 @@ class VersionTest {
         createCheckout();
         String between = "1.2.3+" + shell("git rev-parse HEAD").substring(0, 8);
         String archived =
-                "cd \"$(mktemp -dp .)\"; git -C .. archive HEAD | tar -x; scripts/version.sh";
+                "cd \"$(mktemp -dp .git)\"; git -C ../.. archive HEAD | tar -x;"
+                        + " scripts/version.sh";
         assertThat(shell("git tag v1.2.30; scripts/version.sh")).isEqualTo(between);
         assertThat(shell(archived)).isEqualTo(between);
 
