@@ -285,17 +285,6 @@
       </build>
     </profile>
     <profile>
-      <id>signed</id>
-      <build>
-        <plugins>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId><artifactId>maven-gpg-plugin</artifactId><version>3.2.8</version>
-            <executions><execution><goals><goal>sign</goal></goals></execution></executions>
-          </plugin>
-        </plugins>
-      </build>
-    </profile>
-    <profile>
       <!-- The optional artifact with the stock kernel, whose build downloads it. -->
       <id>stock</id>
       <modules><module>frontends/stock</module></modules>

@@ -37,14 +37,17 @@ maven() {
 
 pack() { tar --create --owner=0 --group=0 --numeric-owner --sort=name --mtime="@$SOURCE_DATE_EPOCH" "$@"; }
 
+sign() { [ -z "$key" ] || quietly gpg --batch --armor --detach-sign --local-user "$key" "$1"; }
+
 make_maven() {
-    local projects profiles=release,stock
-    [ -z "$key" ] || profiles+=,signed
+    local projects file
     # The stock kernel's module runs the launcher, whose jars the others must not replace meanwhile.
     for projects in frontends/stock frontends/junit,frontends/testcontainers; do
-        maven deploy --threads 1C "-P$profiles" --projects $projects --also-make -Dmaven.install.skip=true \
-            ${key:+"-Dgpg.keyname=$key"} "-DaltDeploymentRepository=release::file://$work/maven"
+        maven deploy --threads 1C -Prelease,stock --projects $projects --also-make -Dmaven.install.skip=true \
+            "-DaltDeploymentRepository=release::file://$work/maven"
     done
+    # Maven's plugin for this cannot sign the jars that are built into target/dist.
+    for file in "$work"/maven/io/queztl/*/*/*.{jar,pom}; do sign "$file"; done
     mv "$work/maven" "$new/maven"
     pack -C "$new/maven" -zf "$new/queztl-$version-maven.tar.gz" io
 }
@@ -147,7 +150,7 @@ done
 
 cd "$new"
 sha256sum queztl* >SHA256SUMS
-[ -z "$key" ] || quietly gpg --batch --armor --detach-sign --local-user "$key" SHA256SUMS
+sign SHA256SUMS
 rm -rf "$out"
 mv "$new" "$out"
 cd "$out"
