@@ -106,7 +106,7 @@ class StoredNodeTest {
         assertThat(backups).hasSize(2);
         own.done("backup", "restore", backups.getLast(), place, "--name=copy");
         StoredVm copy = vms().get("copy");
-        assertThat(copy.folder().resolve("attached/disk0.raw"))
+        assertThat(copy.folder().resolve("attached/disk1.raw"))
                 .content()
                 .startsWith("first\n")
                 .contains("second\n")
