@@ -46,6 +46,8 @@ make_maven() {
         maven deploy --threads 1C -Prelease,stock --projects $projects --also-make -Dmaven.install.skip=true \
             "-DaltDeploymentRepository=release::file://$work/maven"
     done
+    # The flattened POMs have no parent.
+    rm -r "$work/maven/io/queztl/queztl-parent"
     # Maven's plugin for this cannot sign the jars that are built into target/dist.
     for file in "$work"/maven/io/queztl/*/*/*.{jar,pom}; do sign "$file"; done
     mv "$work/maven" "$new/maven"

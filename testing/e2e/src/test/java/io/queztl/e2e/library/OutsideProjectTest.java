@@ -118,11 +118,11 @@ class OutsideProjectTest {
                     .contains("<description>", "<license>", "<name>Tests &amp; Co</name>")
                     .contains("<url>https://example.org/queztl</url>", "<connection>scm:git:")
                     .doesNotContain("${");
-            List<String> jars = new ArrayList<>(List.of(".jar", "-sources.jar"));
+            List<String> suffixes = new ArrayList<>(List.of(".pom", ".jar", "-sources.jar"));
             if (Seeds.all() || id.equals("queztl")) {
-                jars.add("-javadoc.jar");
+                suffixes.add("-javadoc.jar");
             }
-            for (String suffix : id.equals("queztl-parent") ? List.of(".pom") : jars) {
+            for (String suffix : suffixes) {
                 assertThat(release.artifact(id, suffix + ".sha1")).exists();
                 run(libraries, "gpg", "--verify", "" + release.artifact(id, suffix + ".asc"));
             }
