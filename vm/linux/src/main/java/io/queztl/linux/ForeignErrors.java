@@ -42,6 +42,23 @@ public final class ForeignErrors {
         return says(e, "code length");
     }
 
+    /** A TLS server has sent an alert about the client's certificate, or the lack of one. */
+    public static boolean isClientCertificateRefused(IOException e) {
+        return says(e, "fatal alert: certificate_")
+                || says(e, "fatal alert: bad_certificate")
+                || says(e, "fatal alert: unknown_ca");
+    }
+
+    /** A TLS server's certificate lacks the name under which it was reached. */
+    public static boolean isCertificateForAnotherName(IOException e) {
+        return says(e, "no subject alternative") || says(e, "no name matching");
+    }
+
+    /** A server has answered a TLS handshake with another protocol. */
+    public static boolean isPlainServer(IOException e) {
+        return says(e, "unrecognized SSL message") || says(e, "unrecognized record");
+    }
+
     /** Before version 0.17, restic has no exit status for this. */
     public static boolean isMissingResticRepository(IOException e) {
         return says(e, "is there a repository");

@@ -2,6 +2,7 @@ package io.queztl.guests.registry;
 
 import io.queztl.base.files.Home;
 import io.queztl.base.tls.PemKeys;
+import io.queztl.linux.ForeignErrors;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
@@ -122,13 +123,12 @@ public final class WebSettings {
     IOException explain(URI server, SSLException failure) {
         Path folder = docker.certificateFolders(server).getFirst();
         String name = String.valueOf(folder.getFileName());
-        String message = String.valueOf(failure.getMessage());
         String text = "";
-        if (message.matches(".*fatal alert: (certificate_\\w+|bad_certificate|unknown_ca).*")) {
+        if (ForeignErrors.isClientCertificateRefused(failure)) {
             text =
                     "%s requires a valid client certificate; add it as %s, with its key as client.key"
                             .formatted(name, folder.resolve("client.cert"));
-        } else if (message.matches(".*No (subject alternative|name matching).*")) {
+        } else if (ForeignErrors.isCertificateForAnotherName(failure)) {
             text =
                     "the certificate of %s is for another name; use the name that it was issued for"
                             .formatted(name);
@@ -151,7 +151,8 @@ public final class WebSettings {
         }
         return text.isEmpty()
                 ? new TlsException(
-                        "the TLS connection to %s failed (%s)".formatted(name, message),
+                        "the TLS connection to %s failed (%s)"
+                                .formatted(name, failure.getMessage()),
                         false,
                         failure)
                 : new TlsException(text, true, failure);
@@ -185,8 +186,7 @@ public final class WebSettings {
 
         /** Whether the server has answered with something other than TLS. */
         boolean isPlainServer() {
-            return String.valueOf(getMessage())
-                    .matches("(?i).*unrecognized (SSL message|record).*");
+            return getCause() instanceof IOException cause && ForeignErrors.isPlainServer(cause);
         }
     }
 

@@ -202,15 +202,11 @@ class WallsTest {
                 found.add(String.valueOf(source.getFileName()));
             }
         }
-        // MemberErrors only avoids repeating a word. The other two read the JDK's texts for
+        // MemberErrors only avoids repeating a word. DiskSpace reads the JDK's texts for
         // downloads.
         assertThat(found)
                 .contains("ForeignErrors.java")
-                .isSubsetOf(
-                        "ForeignErrors.java",
-                        "MemberErrors.java",
-                        "DiskSpace.java",
-                        "WebSettings.java");
+                .isSubsetOf("ForeignErrors.java", "MemberErrors.java", "DiskSpace.java");
     }
 
     /** Trimming a final period, and comparing with the last failure to log it once, are allowed. */
