@@ -170,9 +170,9 @@ install_from_conda() {
 # Installing its package would start a server on all interfaces.
 unpack_promtool() (
     mkdir -p target/prometheus && cd target/prometheus || exit
-    [ ! -e usr/bin/promtool ] || exit 0
-    { timeout 600 apt-get download promtool || timeout 600 apt-get download prometheus; } >log 2>&1 &&
-        dpkg-deb -x ./*.deb . && rm ./*.deb
+    [ ! -e usr/bin/promtool ] || [ ! -e usr/bin/prometheus ] || exit 0
+    { timeout 600 apt-get download prometheus promtool || timeout 600 apt-get download prometheus; } >log 2>&1 &&
+        for package in ./*.deb; do dpkg-deb -x "$package" . && rm "$package" || exit; done
 )
 
 install_from_apt() {

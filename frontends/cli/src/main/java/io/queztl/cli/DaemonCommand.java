@@ -14,6 +14,7 @@ import io.queztl.linux.Terminal;
 import io.queztl.runner.ExitStatus;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.security.KeyStore;
 import java.util.ServiceLoader;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -62,6 +63,11 @@ public final class DaemonCommand implements Callable<Integer> {
     private boolean fingerprint;
 
     @Option(
+            names = "--certificate",
+            description = "only print that certificate in PEM, for clients such as Prometheus")
+    private boolean printCertificate;
+
+    @Option(
             names = "--starts",
             paramLabel = "N",
             description =
@@ -105,6 +111,12 @@ public final class DaemonCommand implements Callable<Integer> {
                     ErrorCode.INVALID_ARGUMENT,
                     "--log takes 'text' or 'json', not '%s'.".formatted(log));
         }
+        if (fingerprint && printCertificate) {
+            throw CommandException.usage("--fingerprint and --certificate exclude each other.");
+        }
+        if (printCertificate) {
+            return printCertificate();
+        }
         if (fingerprint) {
             io.lines().println(ServerCertificate.fingerprint(PemKeys.read(certificate(), key)));
             return ExitStatus.OK;
@@ -136,6 +148,20 @@ public final class DaemonCommand implements Callable<Integer> {
         return ExitStatus.OK;
     }
 
+    private int printCertificate() {
+        Path file = certificate();
+        KeyStore store = PemKeys.read(file, key);
+        if (!ServerCertificate.hasNames(store)) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "the certificate in %s has no names, so clients cannot verify it; %s, restart the daemon, and add its remotes again with the new fingerprint."
+                            .formatted(
+                                    file, certificate == null ? "delete the file" : "replace it"));
+        }
+        io.lines().print(ServerCertificate.text(store));
+        return ExitStatus.OK;
+    }
+
     private Path certificate() {
         if (certificate != null) {
             return certificate;
@@ -146,7 +172,8 @@ public final class DaemonCommand implements Callable<Integer> {
         Path folder = DataFolder.of(home).resolve("daemon");
         try {
             Path file = DataFolder.createPrivate(folder).resolve("tls.pem");
-            ServerCertificate.createIfMissing(file);
+            ServerCertificate.createIfMissing(
+                    file, address == null ? null : address.replaceFirst(":[0-9]*$", ""));
             return file;
         } catch (IOException e) {
             throw DataFolder.refused(folder, "cannot store the certificate", e);

@@ -3,8 +3,10 @@ package io.queztl.base.tls;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.math.BigInteger;
+import java.net.InetAddress;
 import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
+import java.security.KeyPair;
 import java.security.PrivateKey;
 import java.security.PublicKey;
 import java.security.SecureRandom;
@@ -15,8 +17,10 @@ import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.HexFormat;
 import java.util.Locale;
+import java.util.stream.Stream;
 
 /**
  * Issues minimal X.509 version 3 certificates (RFC 5280, 4.1) for P-256 keys. The JDK parses and
@@ -30,6 +34,10 @@ final class Certificates {
     private static final int GENERALIZED_TIME = 0x18;
     private static final int SEQUENCE = 0x30;
     private static final int SET = 0x31;
+    private static final int DNS_NAME = 0x82;
+    private static final int IP_ADDRESS = 0x87;
+    private static final int EXTENSIONS = 0xa3;
+    private static final byte[] SUBJECT_ALT_NAME = HexFormat.of().parseHex("0603551d11");
     private static final byte[] VERSION_3 = HexFormat.of().parseHex("a003020102");
     private static final byte[] ECDSA_WITH_SHA256 =
             HexFormat.of().parseHex("300a06082a8648ce3d040302");
@@ -44,6 +52,49 @@ final class Certificates {
     static X509Certificate issue(
             String subject, PublicKey key, PrivateKey issuer, Instant from, Instant until)
             throws GeneralSecurityException {
+        return issue("queztl", subject, key, issuer, from, until, new byte[0]);
+    }
+
+    /**
+     * Returns a server's self-signed certificate, which does not expire.
+     *
+     * @param hosts its DNS names, in ASCII
+     */
+    static X509Certificate selfSigned(
+            String subject,
+            KeyPair key,
+            Collection<String> hosts,
+            Collection<InetAddress> addresses)
+            throws GeneralSecurityException {
+        byte[][] names =
+                Stream.concat(
+                                hosts.stream()
+                                        .map(host ->
+                                                der(
+                                                        DNS_NAME,
+                                                        host.getBytes(StandardCharsets.US_ASCII))),
+                                addresses.stream().map(each -> der(IP_ADDRESS, each.getAddress())))
+                        .toArray(byte[][]::new);
+        byte[] extension = der(SEQUENCE, SUBJECT_ALT_NAME, der(OCTET_STRING, der(SEQUENCE, names)));
+        return issue(
+                subject,
+                subject,
+                key.getPublic(),
+                key.getPrivate(),
+                Instant.EPOCH,
+                Identity.NEVER,
+                der(EXTENSIONS, der(SEQUENCE, extension)));
+    }
+
+    private static X509Certificate issue(
+            String issuerName,
+            String subject,
+            PublicKey key,
+            PrivateKey issuer,
+            Instant from,
+            Instant until,
+            byte[] extensions)
+            throws GeneralSecurityException {
         BigInteger serial = new BigInteger(SERIAL_BITS, new SecureRandom()).add(BigInteger.ONE);
         byte[] content =
                 der(
@@ -51,10 +102,11 @@ final class Certificates {
                         VERSION_3,
                         der(INTEGER, serial.toByteArray()),
                         ECDSA_WITH_SHA256,
-                        name("queztl"),
+                        name(issuerName),
                         der(SEQUENCE, time(from), time(until)),
                         name(subject),
-                        key.getEncoded());
+                        key.getEncoded(),
+                        extensions);
         Signature signature = Signature.getInstance("SHA256withECDSA");
         signature.initSign(issuer);
         signature.update(content);

@@ -1,0 +1,121 @@
+package io.queztl.e2e.deploy;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.e2e.daemon.Laptop;
+import io.queztl.e2e.support.Launcher;
+import io.queztl.e2e.support.OwnFoldersFixture;
+import io.queztl.e2e.support.Tool;
+import io.queztl.testkit.Prerequisites;
+import java.io.BufferedReader;
+import java.net.ConnectException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+
+/** Prometheus with the configuration of {@code production.md}, and a daemon with {@code --tls}. */
+@Timeout(300)
+class PrometheusTest extends OwnFoldersFixture {
+    @Test
+    void configurationOfThePage_scrapesOnlyWithTheNodesCertificate() throws Exception {
+        Path prometheus = Launcher.ROOT.resolve("target/prometheus/usr/bin/prometheus");
+        Prerequisites.require(Files.exists(prometheus), "Prometheus is not installed");
+        String address = "127.0.0.1:" + Tool.freePort();
+        BufferedReader log =
+                own.builder("daemon", "--listen", address, "--tls").start().errorReader();
+        assertThat(log.lines().anyMatch(line -> line.contains("https://"))).isTrue();
+
+        Laptop node = new Laptop(folder);
+        String other =
+                new Laptop(Files.createDirectory(folder.resolve("b"))).done("daemon --certificate");
+        Path trusted = folder.resolve("nodes.pem");
+        Files.write(trusted, List.of(other, node.done("daemon --certificate")));
+        assertThat(trusted).content().doesNotContain("KEY");
+        Files.write(folder.resolve("other.pem"), List.of(other));
+        Files.write(
+                folder.resolve("viewer.token"),
+                List.of(node.done("token create prometheus --role viewer --expires never")));
+        Files.copy(
+                Launcher.ROOT.resolve("deploy/prometheus/alerts.yaml"),
+                folder.resolve("alerts.yaml"));
+        // OpenSSL, too, and by the address.
+        Tool.run(
+                "curl",
+                "-sSf",
+                "--noproxy",
+                "*",
+                "--cacert",
+                trusted.toString(),
+                "https://" + address + "/health");
+
+        String page =
+                Files.readString(Launcher.ROOT.resolve("docs/use/production.md"))
+                        .replaceFirst("(?s).*?```yaml\n(.*?)```.*", "$1")
+                        .replaceFirst("targets: \\[.*?]", "targets: ['" + address + "']");
+        String distrusting =
+                page.substring(page.indexOf("  - job_name"))
+                        .replace("job_name: queztl", "job_name: distrusting")
+                        .replace("nodes.pem", "other.pem");
+        Files.writeString(
+                folder.resolve("prometheus.yml"),
+                "global: {scrape_interval: 5s}\n" + page + distrusting);
+        String web = "127.0.0.1:" + Tool.freePort();
+        Process server =
+                new ProcessBuilder(
+                                prometheus.toString(),
+                                "--config.file=" + folder.resolve("prometheus.yml"),
+                                "--storage.tsdb.path=" + folder.resolve("metrics"),
+                                "--web.listen-address=" + web)
+                        .redirectErrorStream(true)
+                        .redirectOutput(folder.resolve("prometheus.log").toFile())
+                        .start();
+        try (HttpClient http = HttpClient.newHttpClient()) {
+            // On a busy host, the daemon's first answer can take longer than a scrape may.
+            awaitTarget(http, server, web, "queztl", "up");
+            assertThat(
+                            awaitTarget(http, server, web, "distrusting", "down")
+                                    .path("lastError")
+                                    .asString())
+                    .contains("x509");
+        } finally {
+            server.destroyForcibly().waitFor();
+        }
+    }
+
+    private JsonNode awaitTarget(
+            HttpClient http, Process server, String web, String job, String health)
+            throws Exception {
+        HttpRequest request =
+                HttpRequest.newBuilder(URI.create("http://" + web + "/api/v1/targets")).build();
+        while (true) {
+            assertThat(server.isAlive())
+                    .as(Files.readString(folder.resolve("prometheus.log")))
+                    .isTrue();
+            Thread.sleep(200);
+            HttpResponse<String> response;
+            try {
+                response = http.send(request, HttpResponse.BodyHandlers.ofString());
+            } catch (ConnectException e) {
+                continue; // it is starting
+            }
+            String body = response.statusCode() == 200 ? response.body() : "{}";
+            for (JsonNode target : JsonMapper.shared().readTree(body).at("/data/activeTargets")) {
+                if (!target.path("scrapePool").asString().equals(job)) {
+                    continue;
+                }
+                if (target.path("health").asString().equals(health)) {
+                    return target;
+                }
+                assertThat(target.path("lastError").asString()).matches("|.*deadline exceeded.*");
+            }
+        }
+    }
+}
