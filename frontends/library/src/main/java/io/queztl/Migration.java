@@ -138,6 +138,9 @@ public final class Migration {
                         vm.isOwned());
         MigrationResult result =
                 Failures.call(() -> service.migrate(vm.id(), node, options, this::report));
+        if (!check) {
+            vm.audit("migration.migrate", Objects.toString(node, ""));
+        }
         return new Result(
                 Duration.ofMillis(result.totalMillis()),
                 Duration.of(result.downtimeMicros(), ChronoUnit.MICROS),

@@ -14,6 +14,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.process.InputSource;
 import io.queztl.node.GuestFiles;
+import io.queztl.store.access.AuditText;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
@@ -122,6 +123,7 @@ public final class Vm implements AutoCloseable {
                 Math.clamp(grace.getSeconds(), 0, Integer.MAX_VALUE - 1)
                         + (grace.getNano() > 0 ? 1 : 0);
         Failures.run(() -> host.node().stop(vm().id(), StopOptions.within((int) seconds)));
+        vm().audit("vm.stop", "");
     }
 
     /** Shuts the guest down, and waits for that without a time limit. */
@@ -130,6 +132,7 @@ public final class Vm implements AutoCloseable {
         send(new Operation.Info());
         StopOptions how = StopOptions.graceful(StopOptions.Request.SHUTDOWN, Integer.MAX_VALUE);
         Failures.run(() -> host.node().stop(vm().id(), how));
+        vm().audit("vm.stop", "");
     }
 
     /**
@@ -282,6 +285,7 @@ public final class Vm implements AutoCloseable {
     /** Pauses the vCPUs and the guest's time. */
     public void pause() {
         send(new Operation.Pause());
+        vm().audit("vm.pause", "");
     }
 
     /**
@@ -295,6 +299,7 @@ public final class Vm implements AutoCloseable {
     /** Resumes a paused VM. */
     public void resume() {
         send(new Operation.Resume());
+        vm().audit("vm.resume", "");
     }
 
     /**
@@ -379,6 +384,7 @@ public final class Vm implements AutoCloseable {
 
     private void update(VmUpdate change) {
         Failures.run(() -> host.node().update(vm().id(), change));
+        vm().audit("vm.update", AuditText.changes(change));
     }
 
     /** Connects the VM to a named network. */
@@ -390,11 +396,13 @@ public final class Vm implements AutoCloseable {
     public void connect(Network network) {
         Failures.run(() ->
                 host.nodeOf(vm().id()).networks().connect(vm().id(), network.membership(), null));
+        vm().audit("network.connect", network.membership().network());
     }
 
     /** Disconnects the VM from a named network. */
     public void disconnect(String network) {
         Failures.run(() -> host.nodeOf(vm().id()).networks().disconnect(vm().id(), network));
+        vm().audit("network.disconnect", network);
     }
 
     // ---- migration
@@ -424,6 +432,7 @@ public final class Vm implements AutoCloseable {
      */
     public void cancelMigration() {
         Failures.run(() -> host.node().migrations().cancel(vm().id()));
+        vm().audit("migration.cancel", "");
     }
 
     // ---- snapshots
@@ -435,6 +444,7 @@ public final class Vm implements AutoCloseable {
      */
     public void snapshot(String snapshot) {
         vm().runWhileRunning(() -> host.node().snapshots().take(vm().id(), snapshot, false));
+        vm().audit("snapshot.take", snapshot);
     }
 
     /** Starts a copy that resumes from this VM's current state, with an identity of its own. */

@@ -103,9 +103,15 @@ final class VmHandle {
         return info;
     }
 
+    /** Records a change of the VM in the audit log, under the name that it last had. */
+    void audit(String action, String details) {
+        host.audit(action, name + " " + details);
+    }
+
     void start() {
         try {
             Failures.run(() -> host.node().start(id, VmHost.NO_PROGRESS));
+            audit("vm.start", "");
         } catch (QueztlException e) {
             throw e.code() == Code.GUEST_ENDED || remains != null ? explain(e) : e;
         }
@@ -213,6 +219,7 @@ final class VmHandle {
             }
             Failures.run(() -> host.remove(id));
             removed = true;
+            audit("vm.remove", "");
         } finally {
             if (interrupted) {
                 Thread.currentThread().interrupt();

@@ -14,10 +14,13 @@ import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.node.Launcher;
 import io.queztl.node.LocalNode;
+import io.queztl.node.NameHolder;
 import io.queztl.node.Nodes;
 import io.queztl.node.SpecResolver;
 import io.queztl.node.StartQueue;
 import io.queztl.node.Supervisor;
+import io.queztl.store.access.AuditText;
+import io.queztl.store.access.OwnerAudit;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.OwnedVms;
 import io.queztl.store.vm.VmStore;
@@ -96,25 +99,30 @@ public final class VmHost {
     public Vm restore(String snapshot) {
         return Failures.call(() -> {
             owned.removeAbandoned();
-            return adopt(
-                    node.snapshots().restore(snapshot, RestoreOptions.named(null), NO_PROGRESS));
+            String name =
+                    node.snapshots().restore(snapshot, RestoreOptions.named(null), NO_PROGRESS);
+            audit("snapshot.restore", snapshot + " -> " + name);
+            return adopt(name);
         });
     }
 
     /** Deletes a snapshot. VMs that were restored from it keep running. */
     public void deleteSnapshot(String snapshot) {
         Failures.run(() -> node().snapshots().remove(snapshot));
+        audit("snapshot.remove", snapshot);
     }
 
     /** Creates a named network with a free subnet. It exists until it is deleted. */
     public Network createNetwork(String name) {
         Failures.run(() -> node.networks().create(NetworkRequest.named(name)));
+        audit("network.create", name);
         return Network.named(name);
     }
 
     /** Deletes a named network in which no VM is running. */
     public void deleteNetwork(String name) {
         Failures.run(() -> node.networks().remove(name));
+        audit("network.remove", name);
     }
 
     /** Lists the nodes of this host's cluster; none if it is in no cluster. */
@@ -172,6 +180,11 @@ public final class VmHost {
         return home;
     }
 
+    /** Records a change in the audit log. */
+    void audit(String action, String subject) {
+        OwnerAudit.ofLibrary(home).done(action, subject);
+    }
+
     SpecResolver resolver() {
         return new SpecResolver(home);
     }
@@ -182,7 +195,7 @@ public final class VmHost {
         String id = VmStore.newId();
         owned.add(id);
         try {
-            node.create(definition, id, vm -> {});
+            audit("vm.create", node.create(definition, id, vm -> {}).title());
         } catch (IOException | RuntimeException e) {
             owned.remove(id);
             throw e;
@@ -198,18 +211,28 @@ public final class VmHost {
     String run(VmDefinition definition, Consumer<String> created)
             throws IOException, InterruptedException {
         owned.removeAbandoned();
-        return node.run(
-                definition,
-                vm -> {
-                    owned.add(vm.id());
-                    created.accept(vm.id());
-                },
-                NO_PROGRESS);
+        NameHolder holder = NameHolder.of(node, definition.spec().name());
+        try {
+            String name =
+                    node.run(
+                            definition,
+                            vm -> {
+                                owned.add(vm.id());
+                                created.accept(vm.id());
+                            },
+                            NO_PROGRESS);
+            audit("vm.run", name);
+            return name;
+        } finally {
+            holder.recordRename(this::audit);
+        }
     }
 
     /** Starts a copy of a running VM. */
     Vm fork(String id) throws IOException, InterruptedException {
-        return adopt(nodeOf(id).snapshots().fork(id, ForkOptions.of(1), NO_PROGRESS).getFirst());
+        String name = nodeOf(id).snapshots().fork(id, ForkOptions.of(1), NO_PROGRESS).getFirst();
+        audit("snapshot.fork", AuditText.vmName(home, id) + " -> " + name);
+        return adopt(name);
     }
 
     private Vm adopt(String name) throws IOException {

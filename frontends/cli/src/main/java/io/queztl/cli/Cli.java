@@ -7,6 +7,7 @@ import io.queztl.base.Secret;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.access.AuditCommand;
+import io.queztl.cli.access.CommandAudit;
 import io.queztl.cli.access.RemoteChoice;
 import io.queztl.cli.access.RemoteCommands;
 import io.queztl.cli.access.TokenCommands;
@@ -216,7 +217,7 @@ public final class Cli extends CommandGroup {
         line.setExecutionStrategy(parsed -> {
             DebugOption.apply(parsed);
             return home.remote() == null
-                    ? new CommandLine.RunLast().execute(parsed)
+                    ? CommandAudit.execute(home, parsed)
                     : RemoteChoice.execute(parsed);
         });
         line.setParameterExceptionHandler((e, args) -> {

@@ -6,6 +6,7 @@ import io.queztl.base.Secret;
 import io.queztl.linux.Log;
 import io.queztl.linux.Redaction;
 import io.queztl.store.access.AuditLog;
+import io.queztl.store.access.AuditText;
 import java.io.IOException;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -21,9 +22,7 @@ final class Auditor {
     /** How many refusals of one token are recorded in an hour. Unknown clients count as one. */
     static final int MAX_REFUSALS = 500;
 
-    private static final int MAX_CHARACTERS = 500;
     private static final int MAX_SEARCHED = 8192;
-    private static final Pattern CONTROL = Pattern.compile("[\\p{Cc}\\p{Cf}\\p{Cs}\\p{Zl}\\p{Zp}]");
 
     /** The form of all tokens, including those of seeds. */
     private static final Pattern TOKEN = Pattern.compile("\\p{Alnum}{32,128}");
@@ -90,9 +89,9 @@ final class Auditor {
                         caller.name(),
                         caller.from(),
                         action,
-                        printable(withoutSecrets(subject)),
+                        AuditText.printable(withoutSecrets(subject)),
                         result,
-                        message == null ? null : printable(withoutSecrets(message)),
+                        message == null ? null : AuditText.printable(withoutSecrets(message)),
                         null);
         try {
             log.append(entry);
@@ -111,18 +110,5 @@ final class Auditor {
         return TOKEN.matcher(Redaction.apply(start))
                 .replaceAll(word ->
                         isToken.test(Secret.of(word.group())) ? Secret.HIDDEN : word.group());
-    }
-
-    /** Spells out what could break a line, reorder it or control a terminal. */
-    private static String printable(String text) {
-        return shortened(
-                CONTROL.matcher(shortened(text))
-                        .replaceAll(found -> "\\\\u%04x".formatted(found.group().codePointAt(0))));
-    }
-
-    private static String shortened(String text) {
-        return text.codePointCount(0, text.length()) <= MAX_CHARACTERS
-                ? text
-                : text.substring(0, text.offsetByCodePoints(0, MAX_CHARACTERS)) + "...";
     }
 }

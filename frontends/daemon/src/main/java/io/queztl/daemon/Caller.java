@@ -1,5 +1,6 @@
 package io.queztl.daemon;
 
+import io.queztl.api.access.AuditEntry;
 import io.queztl.api.access.Role;
 import io.queztl.api.access.TokenInfo;
 import io.queztl.base.CommandException;
@@ -19,7 +20,7 @@ record Caller(String name, @Nullable Role role, String from, @Nullable TokenInfo
     static final Caller LOCAL = owner("socket");
 
     static Caller owner(String from) {
-        return new Caller("(owner)", Role.ADMIN, from, null);
+        return new Caller(AuditEntry.OWNER, Role.ADMIN, from, null);
     }
 
     boolean has(Role needed) {

@@ -8,7 +8,8 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.node.LocalNode;
-import io.queztl.store.vm.StoredVm;
+import io.queztl.node.NameHolder;
+import io.queztl.store.access.AuditText;
 import java.lang.invoke.MethodHandles;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Method;
@@ -75,9 +76,11 @@ final class Guard {
                                 ? vm.withFolder(Path.of(System.getProperty("user.home")))
                                 : each);
         boolean audited = Permissions.isAudited(call);
-        String subject = call.subject(audited ? this::vmName : text -> text);
+        String subject = audited ? call.subject(this::vmName) : "";
+        NameHolder holder = null;
         try {
             permissions.check(caller, call);
+            holder = NameHolder.of(node, call.takenName());
             Object result = invoke(target, method, call.arguments().toArray());
             if (audited) {
                 auditor.done(caller, call.action(), ServiceCall.subject(subject, result));
@@ -86,9 +89,14 @@ final class Guard {
         } catch (Exception e) {
             if (audited
                     || e instanceof CommandException known && known.code() == ErrorCode.DENIED) {
-                auditor.failed(caller, call.action(), subject, e);
+                auditor.failed(
+                        caller, call.action(), audited ? subject : call.subject(this::vmName), e);
             }
             throw e;
+        } finally {
+            if (holder != null) {
+                holder.recordRename((action, names) -> auditor.done(caller, action, names));
+            }
         }
     }
 
@@ -101,15 +109,16 @@ final class Guard {
                 .invokeWithArguments(Arrays.asList(arguments));
     }
 
-    /** Asks no other node. */
-    private String vmName(String text) {
-        if (!text.matches("[0-9a-f]{64}")) {
+    /** Replaces the id of a VM, or its usual prefix, by its name. Asks no other node. */
+    String vmName(String text) {
+        if (!text.matches("[0-9a-f]{12,64}")) {
             return text;
         }
-        if (part.state().vms().get(text) instanceof VmRecord vm) {
-            return vm.name();
-        }
-        return local.store().find(text) instanceof StoredVm vm ? vm.title() : text;
+        return part.state().vms().values().stream()
+                .filter(vm -> vm.id().startsWith(text))
+                .map(VmRecord::name)
+                .findFirst()
+                .orElseGet(() -> AuditText.vmName(local.home(), text));
     }
 
     /** Applies a check to all but admins, outside any call of a service. */

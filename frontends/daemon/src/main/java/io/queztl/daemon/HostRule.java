@@ -91,17 +91,39 @@ final class HostRule {
 
     /** Checks a VM that is to be entered, copied or changed. */
     void checkExisting(VmDetails vm) {
+        if (reserved(vm) instanceof String what) {
+            throw denied(what);
+        }
+    }
+
+    /** Checks a VM whose name a new VM would take. */
+    void checkDisplaced(VmDetails vm) {
+        if (reserved(vm) instanceof String what) {
+            throw new CommandException(
+                    ErrorCode.DENIED,
+                    "only an admin can displace %s; choose another name.".formatted(what));
+        }
+    }
+
+    /** Describes a VM that only an admin can use; null for any other. */
+    private @Nullable String reserved(VmDetails vm) {
         if (vm.definition() == null) {
-            throw denied(
-                    "VM '%s', whose description is not stored or cannot be read"
-                            .formatted(vm.info().name()));
+            return "VM '%s', whose description is not stored or cannot be read"
+                    .formatted(vm.info().name());
         }
         VmSpec spec = vm.definition().spec();
         List<DeviceConfig> devices = new ArrayList<>(spec.devices());
         devices.remove(SharedRoot.of(spec));
         devices.removeIf(device -> device instanceof DiskConfig disk && isRestoredCopy(disk));
-        if (tie(spec, devices, GRANTED) instanceof String what) {
-            throw denied("VM '%s', which has %s".formatted(vm.info().name(), what));
+        return tie(spec, devices, GRANTED) instanceof String what
+                ? "VM '%s', which has %s".formatted(vm.info().name(), what)
+                : null;
+    }
+
+    /** Checks the members of a group that is to be changed. */
+    void checkGroup(String name, VmSpec members) {
+        if (tie(members, members.devices(), GRANTED) instanceof String what) {
+            throw denied("group '%s', whose members have %s".formatted(name, what));
         }
     }
 

@@ -1,16 +1,22 @@
 package io.queztl.daemon;
 
+import io.queztl.api.ForkOptions;
 import io.queztl.api.Node;
 import io.queztl.api.RestoreOptions;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmDetails;
+import io.queztl.api.VmInfo;
+import io.queztl.api.VmRef;
 import io.queztl.api.VmUpdate;
 import io.queztl.api.access.Role;
 import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.resource.NetworkRequest;
 import io.queztl.api.spec.ImageReference;
+import io.queztl.node.NameHolder;
+import java.io.IOException;
 import java.util.Objects;
 import java.util.Set;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Decides which role may make a {@link ServiceCall}. What is not listed here needs an admin. */
@@ -41,7 +47,7 @@ final class Permissions {
                     """
                     vm.start vm.stop control.stop control.pause control.resume control.shutdown
                     volume.create volume.createDisk volume.resize image.remove
-                    group.scale group.remove migration.cancel
+                    migration.cancel
                     """);
 
     /** An operator's, if the VM in the first argument has nothing of its host. */
@@ -51,11 +57,17 @@ final class Permissions {
                     stream.exec stream.resumeExec stream.attach stream.console stream.screen
                     stream.screenshot control.display control.limit control.size control.input
                     control.resize control.begun control.signal control.balloon control.diskResize
-                    vm.remove snapshot.take snapshot.fork network.connect network.disconnect
+                    vm.remove snapshot.take network.connect network.disconnect
                     """);
 
     private final Node node;
     private final HostRule host;
+
+    /** What an operator's arguments must satisfy. */
+    @FunctionalInterface
+    private interface Condition {
+        void check() throws IOException, InterruptedException;
+    }
 
     Permissions(Node node, HostRule host) {
         this.node = node;
@@ -75,7 +87,7 @@ final class Permissions {
      * Refuses a call with {@link ErrorCode#DENIED}; or lets it pass, perhaps with a VM's id for its
      * name.
      */
-    void check(Caller caller, ServiceCall call) {
+    void check(Caller caller, ServiceCall call) throws IOException, InterruptedException {
         if (caller.has(Role.ADMIN)) {
             return;
         }
@@ -83,13 +95,13 @@ final class Permissions {
             caller.require(Role.VIEWER);
             return;
         }
-        Runnable condition = ofOperator(call);
+        Condition condition = ofOperator(call);
         caller.require(condition == null ? Role.ADMIN : Role.OPERATOR);
-        Objects.requireNonNull(condition).run();
+        Objects.requireNonNull(condition).check();
     }
 
     /** Returns the check of an operator's arguments; null if the call needs an admin. */
-    private @Nullable Runnable ofOperator(ServiceCall call) {
+    private @Nullable Condition ofOperator(ServiceCall call) {
         if (OPERATING.contains(call.action())) {
             return () -> {};
         }
@@ -97,19 +109,41 @@ final class Permissions {
             return () -> checkVm(call, 0);
         }
         return switch (call.action()) {
-            case "vm.create", "vm.run" -> () -> host.checkNew(call.get(0, VmDefinition.class));
+            case "vm.create" ->
+                    () -> {
+                        VmDefinition vm = call.get(0, VmDefinition.class);
+                        host.checkNew(vm);
+                        checkFreeName(vm.spec().name());
+                    };
+            case "vm.run" ->
+                    () -> {
+                        host.checkNew(call.get(0, VmDefinition.class));
+                        checkHolder(NameHolder.find(node, call.takenName()));
+                    };
             case "group.create" -> () -> host.checkNew(call.get(2, VmDefinition.class));
-            case "group.update" -> () -> host.checkNew(call.get(1, VmDefinition.class));
+            case "group.scale", "group.remove" -> () -> checkGroup(call);
+            case "group.update" ->
+                    () -> {
+                        host.checkNew(call.get(1, VmDefinition.class));
+                        checkGroup(call);
+                    };
             case "vm.update" ->
                     () -> {
                         checkVm(call, 0);
                         host.checkUpdate(call.get(1, VmUpdate.class));
+                        checkFreeName(call.get(1, VmUpdate.class).name());
+                    };
+            case "snapshot.fork" ->
+                    () -> {
+                        checkVm(call, 0);
+                        checkForkNames(call);
                     };
             case "snapshot.remove" -> () -> checkSnapshot(call);
             case "snapshot.restore" ->
                     () -> {
                         checkSnapshot(call);
                         host.checkRestore(call.get(1, RestoreOptions.class));
+                        checkHolder(NameHolder.find(node, call.takenName()));
                     };
             case "snapshot.rollback" ->
                     () -> {
@@ -138,6 +172,48 @@ final class Permissions {
         VmDetails vm = node.inspect(call.get(index, String.class));
         host.checkExisting(vm);
         call.arguments().set(index, vm.info().key());
+    }
+
+    /** A new VM renames the holder of its name, or hides it if the new one is transient. */
+    private void checkHolder(@Nullable VmRef holder) {
+        if (holder != null) {
+            host.checkDisplaced(node.inspect(holder.key()));
+        }
+    }
+
+    /** The node refuses a name that is in use, but a name also hides the id that it starts. */
+    private void checkFreeName(@Nullable String name) {
+        if (name != null
+                && name.matches("[0-9a-f]{4,}")
+                && NameHolder.find(node, name) instanceof VmRef holder
+                && !holder.name().equals(name)) {
+            checkHolder(holder);
+        }
+    }
+
+    /** A persistent fork takes the name of a stopped one. */
+    private void checkForkNames(ServiceCall call) throws IOException {
+        ForkOptions options = call.get(1, ForkOptions.class);
+        if (options.autoRemove()) {
+            return;
+        }
+        String parent = node.resolve(call.get(0, String.class)).name();
+        String names =
+                Pattern.quote(Objects.requireNonNullElse(options.prefix(), parent)) + "-[0-9]+";
+        for (VmInfo vm : node.list(true)) {
+            if (!vm.active()
+                    && vm.name().matches(names)
+                    && vm.labels() != null
+                    && vm.labels().containsKey(ForkOptions.LABEL)) {
+                checkHolder(new VmRef(vm.id(), vm.name()));
+            }
+        }
+    }
+
+    /** Changing a group creates, replaces and deletes its members. */
+    private void checkGroup(ServiceCall call) throws InterruptedException {
+        String name = call.get(0, String.class);
+        host.checkGroup(name, node.groups().definition(name).spec());
     }
 
     private void checkSnapshot(ServiceCall call) {

@@ -18,6 +18,7 @@ import java.util.TreeSet;
 import java.util.concurrent.TimeoutException;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.eclipse.jetty.http.HttpException;
 import org.eclipse.jetty.http.HttpHeader;
 import org.eclipse.jetty.http.HttpStatus;
@@ -157,12 +158,12 @@ final class Router extends Handler.Abstract {
                 others.add(route.method());
                 continue;
             }
-            if (route.role() instanceof Role role) {
-                authorize(exchange, role, method, path);
-            }
             Map<String, String> names = new LinkedHashMap<>();
             for (String name : found.namedGroups().keySet()) {
                 names.put(name, Objects.requireNonNull(found.group(name)));
+            }
+            if (route.role() instanceof Role role) {
+                authorize(exchange, role, route, names);
             }
             exchange.pathParameters(names);
             route.action().run(exchange);
@@ -178,7 +179,7 @@ final class Router extends Handler.Abstract {
                 "'%s' takes %s, not %s.".formatted(path, String.join(" and ", others), method));
     }
 
-    private void authorize(Exchange exchange, Role role, String method, String path)
+    private void authorize(Exchange exchange, Role role, Route route, Map<String, String> names)
             throws Problem {
         Caller caller = exchange.caller();
         try {
@@ -188,7 +189,14 @@ final class Router extends Handler.Abstract {
             }
             caller.require(role);
         } catch (Problem | CommandException e) {
-            access.auditor().failed(caller, method, path, e);
+            access.auditor()
+                    .failed(
+                            caller,
+                            RouteAction.of(route.method(), route.path()),
+                            names.values().stream()
+                                    .map(guard::vmName)
+                                    .collect(Collectors.joining(" ")),
+                            e);
             if (!exchange.request().consumeAvailable()) {
                 exchange.header("Connection", "close"); // its body is still arriving
             }

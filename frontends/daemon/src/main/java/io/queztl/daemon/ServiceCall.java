@@ -1,7 +1,7 @@
 package io.queztl.daemon;
 
-import io.queztl.api.DeviceSet;
 import io.queztl.api.Node;
+import io.queztl.api.RestoreOptions;
 import io.queztl.api.StreamRequest;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmInfo;
@@ -15,6 +15,7 @@ import io.queztl.api.control.Operation;
 import io.queztl.api.resource.NetworkRequest;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.ImageReference;
+import io.queztl.store.access.AuditText;
 import io.queztl.vmm.config.Membership;
 import java.lang.reflect.Method;
 import java.nio.file.Path;
@@ -57,6 +58,15 @@ record ServiceCall(String action, List<@Nullable Object> arguments) {
         return type.cast(Objects.requireNonNull(arguments.get(index)));
     }
 
+    /** Returns the name that this call would take from a stopped VM; null for none. */
+    @Nullable String takenName() {
+        return switch (action) {
+            case "vm.run" -> get(0, VmDefinition.class).spec().name();
+            case "snapshot.restore" -> get(1, RestoreOptions.class).name();
+            default -> null;
+        };
+    }
+
     /**
      * Describes the arguments: names, which are strings, and the types that {@link #describe}
      * lists. So variables, input and a {@code Secret} do not appear.
@@ -82,16 +92,12 @@ record ServiceCall(String action, List<@Nullable Object> arguments) {
             case StreamRequest.Exec exec ->
                     Objects.requireNonNullElse(
                             exec.program().script(), String.join(" ", exec.program().words()));
+            case RestoreOptions options -> Objects.toString(options.name(), "");
             case NetworkRequest network -> network.name();
             case Membership member -> member.network();
             case BackupSchedule schedule -> schedule.place().toString();
-            case VmUpdate _, GroupPolicy.Patch _ ->
-                    Objects.requireNonNull(argument)
-                            .toString()
-                            .replace(DeviceSet.NONE.toString(), "null")
-                            .replaceAll("\\w+=(null|\\[])(, )?|DeviceSet", "")
-                            .replace(", ]", "]")
-                            .replaceAll("^\\w+\\[|]$", "");
+            case VmUpdate change -> AuditText.changes(change);
+            case GroupPolicy.Patch change -> AuditText.changes(change);
             case Map<?, ?> labels when !labels.isEmpty() && areNames(labels.values()) ->
                     labels.toString();
             case List<?> names when !names.isEmpty() && areNames(names) -> names.toString();

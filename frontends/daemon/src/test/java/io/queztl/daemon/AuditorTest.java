@@ -51,6 +51,23 @@ class AuditorTest {
     }
 
     @Test
+    void refusedRoute_isNamedLikeAnOperation() {
+        Map.of(
+                        "GET /v1/vms", "vm.read",
+                        "POST /v1/vms", "vm.create",
+                        "GET /v1/vms/{vm}", "vm.inspect",
+                        "GET /v1/vms/{vm}/shell", "vm.shell",
+                        "POST /v1/nodes/{node}/drain", "node.drain",
+                        "DELETE /v1/images/{image*}", "image.remove",
+                        "PUT /v1/cluster/settings/{key}", "cluster.settings.set",
+                        "GET /metrics", "metrics.read")
+                .forEach((route, name) -> {
+                    String[] words = route.split(" ", -1);
+                    assertThat(RouteAction.of(words[0], words[1])).isEqualTo(name);
+                });
+    }
+
+    @Test
     void floodOfRefusals_isCutOff_andHidesNoOtherCaller(@TempDir Path folder) throws IOException {
         AuditLog log = new AuditLog(new Home(Map.of("XDG_DATA_HOME", folder.toString())));
         Auditor auditor = new Auditor(log, _ -> false);

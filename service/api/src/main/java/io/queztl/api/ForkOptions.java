@@ -14,6 +14,9 @@ public record ForkOptions(int copies, @Nullable String prefix, boolean autoRemov
     /** The most copies of one call. */
     public static final int MAX_COPIES = 1000;
 
+    /** The label of a persistent fork; its value is the name that the parent had. */
+    public static final String LABEL = "io.queztl.fork-of";
+
     /** Checks the number of copies. */
     public ForkOptions {
         if (copies < 1 || copies > MAX_COPIES) {

@@ -27,9 +27,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Forks a running VM: saves it to a temporary snapshot, and starts the copies from that. */
 final class Forker {
-    /** The label of a persistent fork; its value is the name that the parent had. */
-    static final String LABEL = "io.queztl.fork-of";
-
     private final LocalNode node;
     private final VmRegistry registry;
 
@@ -91,7 +88,7 @@ final class Forker {
         return other == null
                 || !options.autoRemove()
                         && !other.running()
-                        && other.metadata().labels().containsKey(LABEL);
+                        && other.metadata().labels().containsKey(ForkOptions.LABEL);
     }
 
     /** Returns the definition of the running VM; null if it is transient. */
@@ -178,7 +175,7 @@ final class Forker {
         private VmDefinition definition(String name) {
             VmDefinition definition =
                     VmDefinition.of(CloneSpec.forked(manifest.spec(), name))
-                            .withLabels(Map.of(LABEL, manifest.vm()));
+                            .withLabels(Map.of(ForkOptions.LABEL, manifest.vm()));
             return parent == null
                     ? definition
                     : definition.withHealth(parent.health()).withFolder(parent.folder());

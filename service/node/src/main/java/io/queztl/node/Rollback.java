@@ -1,5 +1,6 @@
 package io.queztl.node;
 
+import io.queztl.api.ForkOptions;
 import io.queztl.api.StopOptions;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmInfo;
@@ -133,7 +134,8 @@ final class Rollback {
     private RestoredState.Resume resume() {
         // A fork keeps its identity when it returns to a snapshot of its parent or of a sibling.
         boolean foreign =
-                definition.labels().containsKey(Forker.LABEL) && !manifest.vm().equals(vm.title());
+                definition.labels().containsKey(ForkOptions.LABEL)
+                        && !manifest.vm().equals(vm.title());
         List<String> ports = new ArrayList<>();
         VmInfo info = node.get(vm.id());
         if (info.ports() != null) {

@@ -19,8 +19,7 @@ import picocli.CommandLine.Option;
 /** {@code queztl audit}. */
 @Command(
         name = "audit",
-        description =
-                "Shows what remote command lines, the REST API and the web console have changed on all members, and what was refused.",
+        description = "Shows who has changed what on all members, and what was refused.",
         mixinStandardHelpOptions = true)
 public final class AuditCommand implements Callable<Integer> {
     private final Home home;

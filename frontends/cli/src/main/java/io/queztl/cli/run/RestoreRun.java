@@ -6,7 +6,6 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.SnapshotFolder;
-import io.queztl.node.Nodes;
 import io.queztl.runner.ExitStatus;
 import io.queztl.store.snapshot.SnapshotManifest;
 import java.io.IOException;
@@ -21,7 +20,15 @@ public record RestoreRun(String snapshot, RestoreOptions options, boolean detach
             return ForegroundRun.run(home, VmDefinition.of(foregroundSpec(home)), io, true);
         }
         io.lines()
-                .println(Nodes.of(home).snapshots().restore(snapshot, options, io.err()::println));
+                .println(
+                        DetachedStart.audited(
+                                home,
+                                "snapshot.restore",
+                                snapshot,
+                                options.name(),
+                                node ->
+                                        node.snapshots()
+                                                .restore(snapshot, options, io.err()::println)));
         return ExitStatus.OK;
     }
 

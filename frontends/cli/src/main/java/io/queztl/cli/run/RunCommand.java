@@ -18,7 +18,6 @@ import io.queztl.cli.common.CpuAmount;
 import io.queztl.cli.common.Version;
 import io.queztl.guests.kernel.KernelCommandLine;
 import io.queztl.guests.kernel.KernelStore;
-import io.queztl.node.Nodes;
 import io.queztl.node.SpecResolver;
 import io.queztl.runner.ExitStatus;
 import io.queztl.vmm.config.DeviceConfig;
@@ -310,7 +309,7 @@ public final class RunCommand implements Callable<Integer> {
         }
         if (guestOptions.detached()) {
             ScreenNotice notice = ScreenNotice.prepare(home, vm.spec(), io);
-            String name = Nodes.of(home).run(vm.withNode(node), this::report);
+            String name = runDetached(vm.withNode(node));
             io.lines().println(name);
             if (notice != null) {
                 notice.print(name);
@@ -319,6 +318,15 @@ public final class RunCommand implements Callable<Integer> {
         }
         ForegroundRun.requireLocal(home);
         return ForegroundRun.run(home, vm, io, guestOptions.quiet());
+    }
+
+    private String runDetached(VmDefinition vm) throws IOException, InterruptedException {
+        return DetachedStart.audited(
+                home,
+                "vm.run",
+                vm.spec().guest() instanceof Guest.Image image ? image.image() : "",
+                vm.spec().name(),
+                node -> node.run(vm, this::report));
     }
 
     private void report(String line) {

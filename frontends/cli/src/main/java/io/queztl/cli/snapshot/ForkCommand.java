@@ -5,8 +5,11 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.node.Nodes;
 import io.queztl.runner.ExitStatus;
+import io.queztl.store.access.AuditText;
+import io.queztl.store.access.OwnerAudit;
 import java.io.IOException;
 import java.util.concurrent.Callable;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -51,7 +54,13 @@ public final class ForkCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException, InterruptedException {
         ForkOptions options = new ForkOptions(copies, prefix, autoRemove);
-        Nodes.of(home).snapshots().fork(vm, options, io.err()::println, io.lines()::println);
+        Consumer<String> started =
+                name -> {
+                    io.lines().println(name);
+                    OwnerAudit.ofCommand(home)
+                            .done("snapshot.fork", AuditText.vmName(home, vm) + " -> " + name);
+                };
+        Nodes.of(home).snapshots().fork(vm, options, io.err()::println, started);
         return ExitStatus.OK;
     }
 }

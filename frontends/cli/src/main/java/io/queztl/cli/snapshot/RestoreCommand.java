@@ -10,6 +10,7 @@ import io.queztl.cli.run.RestoreRun;
 import io.queztl.devices.net.user.PortForward;
 import io.queztl.node.Nodes;
 import io.queztl.runner.ExitStatus;
+import io.queztl.store.access.OwnerAudit;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -112,7 +113,9 @@ public final class RestoreCommand implements Callable<Integer> {
             throw CommandException.usage(
                     "--into keeps the VM's definition; leave out --name, --rm, --publish, --nodes and --accel.");
         }
-        io.lines().println(Nodes.of(home).snapshots().rollback(snapshot, vm, io.err()::println));
+        String title = Nodes.of(home).snapshots().rollback(snapshot, vm, io.err()::println);
+        OwnerAudit.ofCommand(home).done("snapshot.rollback", snapshot + " " + title);
+        io.lines().println(title);
         return ExitStatus.OK;
     }
 }

@@ -7,6 +7,8 @@ import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.EachName;
 import io.queztl.node.Nodes;
 import io.queztl.runner.ExitStatus;
+import io.queztl.store.access.AuditText;
+import io.queztl.store.access.OwnerAudit;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -72,7 +74,9 @@ public final class SnapshotCommand implements Callable<Integer> {
                     ErrorCode.INVALID_ARGUMENT,
                     "missing VM name: 'queztl snapshot NAME' saves a VM, and 'queztl snapshot ls' lists the snapshots.");
         }
-        io.lines().println(Nodes.of(home).snapshots().take(vm, snapshot, full).name());
+        String name = Nodes.of(home).snapshots().take(vm, snapshot, full).name();
+        OwnerAudit.ofCommand(home).done("snapshot.take", AuditText.vmName(home, vm) + " " + name);
+        io.lines().println(name);
         return ExitStatus.OK;
     }
 

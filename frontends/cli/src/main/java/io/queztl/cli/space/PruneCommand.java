@@ -12,6 +12,7 @@ import io.queztl.node.space.Inventory;
 import io.queztl.node.space.Item;
 import io.queztl.node.space.Usage;
 import io.queztl.runner.ExitStatus;
+import io.queztl.store.access.OwnerAudit;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -219,6 +220,7 @@ public final class PruneCommand implements Callable<Integer> {
         try {
             item.removal().run();
             deleted.add(item);
+            OwnerAudit.ofCommand(home).done("host.prune", item.category() + " " + item.name());
             print(item);
         } catch (CommandException e) {
             // It may have come into use, or been deleted, in the meantime.

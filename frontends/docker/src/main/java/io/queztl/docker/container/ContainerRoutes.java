@@ -92,6 +92,7 @@ public final class ContainerRoutes {
         Container created =
                 containers.create(
                         exchange.query("name").replaceFirst("^/", ""), body, exchange::warn);
+        containers.audit().done("vm.create", created.vm().title() + " " + created.image());
         exchange.json(201, Map.of("Id", created.id(), "Warnings", exchange.warnings()));
     }
 
@@ -112,6 +113,7 @@ public final class ContainerRoutes {
             }
             throw e;
         }
+        containers.audit().done("vm.start", container.vm().title());
         exchange.empty(204);
     }
 
@@ -251,9 +253,9 @@ public final class ContainerRoutes {
     private void rename(HttpExchange exchange)
             throws DockerException, IOException, InterruptedException {
         Container container = containers.get(exchange);
-        node.update(
-                container.id(),
-                VmUpdate.NONE.withName(exchange.query("name").replaceFirst("^/", "")));
+        String name = exchange.query("name").replaceFirst("^/", "");
+        node.update(container.id(), VmUpdate.NONE.withName(name));
+        containers.audit().done("vm.rename", container.vm().title() + " " + name);
         exchange.empty(204);
     }
 

@@ -13,6 +13,7 @@ import io.queztl.base.process.InputSource;
 import io.queztl.docker.cluster.ClusterEngines;
 import io.queztl.docker.cluster.ContainerQuery;
 import io.queztl.docker.cluster.MigratedContainers;
+import io.queztl.docker.event.EngineAudit;
 import io.queztl.docker.event.RequestEvents;
 import io.queztl.docker.http.ConsoleSize;
 import io.queztl.docker.http.DockerException;
@@ -66,7 +67,8 @@ public final class Containers implements ImageUse {
     private final Networks networks;
     private final PortRanges portRanges = new PortRanges();
     private final AutoRemoval autoRemoval;
-    private final RequestEvents events = new RequestEvents();
+    private final EngineAudit audit;
+    private final RequestEvents events;
 
     /** When the commands of recently started containers began. */
     private final Map<String, Long> begun = new ConcurrentHashMap<>();
@@ -83,6 +85,8 @@ public final class Containers implements ImageUse {
         this.node = node;
         this.cluster = cluster;
         migrated = new MigratedContainers(cluster);
+        audit = new EngineAudit(node.home());
+        events = new RequestEvents(audit::done);
         images = new StoredImages(node.home(), events);
         volumes = new Volumes(node.volumes(), () -> cluster.node().volumes(), events);
         networks = new Networks(node.networks(), () -> cluster.node().networks(), events);
@@ -117,6 +121,11 @@ public final class Containers implements ImageUse {
     /** The events of this engine that the node does not record. */
     public RequestEvents events() {
         return events;
+    }
+
+    /** The audit log, for the changes that are not among those events. */
+    EngineAudit audit() {
+        return audit;
     }
 
     /** Records an event of a container, with further attributes. */
@@ -486,6 +495,7 @@ public final class Containers implements ImageUse {
         }
         try {
             node.remove(container.id(), force);
+            audit.done("vm.remove", container.vm().title());
         } catch (CommandException e) {
             // The stop of a container with --rm races with its automatic removal.
             if (!container.autoRemove()

@@ -7,8 +7,9 @@ import org.jspecify.annotations.Nullable;
  * A change or a refusal. The subject and the message may contain a client's text.
  *
  * @param who the name of a token, {@code (owner)} or {@code (unknown)}
- * @param from the client's IP address, or {@code socket}
- * @param action such as {@code vm.stop}; the HTTP method for a request that reached no operation
+ * @param from the client's IP address, {@code socket}, or a front end that needs no token: {@code
+ *     command}, {@code docker} or {@code library}
+ * @param action such as {@code vm.stop}
  * @param message why it has failed, or was refused
  * @param node the member that received the request; null without a cluster
  */
@@ -21,6 +22,9 @@ public record AuditEntry(
         Result result,
         @Nullable String message,
         @Nullable String node) {
+    /** The {@link #who} of the user who runs the node. */
+    public static final String OWNER = "(owner)";
+
     /** What became of a request. */
     public enum Result {
         DONE,

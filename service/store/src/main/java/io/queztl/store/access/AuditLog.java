@@ -8,6 +8,7 @@ import io.queztl.base.json.RecordJson;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.Log;
 import java.io.BufferedReader;
+import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InputStreamReader;
@@ -25,7 +26,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
 
-/** A node's audit log: a file for each month, which only the daemon appends to. Thread-safe. */
+/** A node's audit log: a file for each month, which any process may append to. Thread-safe. */
 public final class AuditLog {
     /** More than the longest line that the daemon writes. */
     private static final long LINE_BYTES = 16 << 10;
@@ -41,6 +42,15 @@ public final class AuditLog {
 
     /** Appends an entry, and returns when it is on the disk. */
     public void append(AuditEntry entry) throws IOException {
+        append(entry, true);
+    }
+
+    /** Appends an entry, which a power cut may lose. */
+    void appendWithoutSync(AuditEntry entry) throws IOException {
+        append(entry, false);
+    }
+
+    private void append(AuditEntry entry, boolean sync) throws IOException {
         Path path =
                 folder.resolve(YearMonth.from(entry.time().atOffset(ZoneOffset.UTC)) + ".jsonl");
         if (Files.notExists(path)) {
@@ -48,17 +58,23 @@ public final class AuditLog {
             DurableFiles.create(path, new byte[0]);
         }
         // Not a channel: a client that leaves interrupts this thread, which would close it.
-        try (RandomAccessFile file = new RandomAccessFile(path.toFile(), "rw")) {
-            synchronized (this) {
-                if (file.length() > 0) {
-                    file.seek(file.length() - 1);
-                    if (file.read() != '\n') {
-                        file.write('\n'); // after a crash or a full disk
-                    }
-                }
-                file.write(RecordFolder.encode(json, entry));
+        try (FileOutputStream out = new FileOutputStream(path.toFile(), true)) {
+            if (isTorn(path)) {
+                out.write('\n');
             }
-            file.getFD().sync();
+            out.write(RecordFolder.encode(json, entry)); // one write, so that lines do not mix
+            if (sync) {
+                out.getFD().sync();
+            }
+        }
+    }
+
+    /** Whether a crash or a full disk has cut the last line short. */
+    private static boolean isTorn(Path path) throws IOException {
+        try (RandomAccessFile file = new RandomAccessFile(path.toFile(), "r")) {
+            long length = file.length();
+            file.seek(Math.max(0, length - 1));
+            return length > 0 && file.read() != '\n';
         }
     }
 
@@ -97,7 +113,9 @@ public final class AuditLog {
             BufferedReader reader =
                     new BufferedReader(new InputStreamReader(in, StandardCharsets.US_ASCII));
             for (String line = reader.readLine(); line != null; line = reader.readLine()) {
-                lines.addLast(line);
+                if (!line.isEmpty()) { // two writers have both ended a torn line
+                    lines.addLast(line);
+                }
                 if (lines.size() > count) {
                     lines.removeFirst();
                 }

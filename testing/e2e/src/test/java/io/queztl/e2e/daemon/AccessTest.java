@@ -3,6 +3,7 @@ package io.queztl.e2e.daemon;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.queztl.VmHost;
 import io.queztl.base.json.Json;
 import io.queztl.e2e.docker.Npm;
 import io.queztl.e2e.support.OwnFolders;
@@ -26,12 +27,15 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ExecutionException;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Roles, the audit log, and the clients of the REST API, on one daemon. */
@@ -272,6 +276,57 @@ class AccessTest {
             operator.refused(403, "POST", "/v1/vms/tied/" + route + "?wait=60", null);
         }
         operator.done("POST", "/v1/vms/tied/stop?wait=60");
+    }
+
+    /** Returns the first JSON value of the engine's response. */
+    private JsonNode docker(String method, String path, String body) throws Exception {
+        String response = Tool.run("curl", "-sSf", "--unix-socket", folder.resolve("queztl/docker-engine").toString(), "-X", method, "-H", "Content-Type: application/json", "--data-binary", body, "http://docker" + path);
+        return JsonMapper.shared().readTree(response.lines().findFirst().orElse("{}"));
+    }
+
+    @Test
+    void auditLog_hasTheChangesOfEveryFrontEnd_byName() throws Exception {
+        String id =
+                owner.done("POST", "/v1/vms", json("{'name':'first','start':false}"))
+                        .path("id")
+                        .asString();
+        owner.with(secret("viewer")).refused(403, "GET", "/v1/vms/" + id + "/screenshot", null);
+        Laptop node = new Laptop(folder);
+        node.done("rename " + id + " second");
+        node.done("update second --cpus 2");
+        node.done("inspect second");
+        node.done("volume create logged --label note=hunter2");
+        VmHost.of(node.home().environment()).attach(id).rename("third");
+        node.done("rm third");
+        Path archive = folder.resolve("image.tar");
+        Tool.run("tar", "-C", "/", "-cf", archive.toString(), "etc/passwd");
+        String image = docker("POST", "/images/create?fromSrc=-&repo=tiny&tag=1", "@" + archive).path("status").asString();
+        String container =
+                docker("POST", "/containers/create?name=fourth", json("{'Image':'tiny:1','Cmd':['true']}")).path("Id").asString();
+        docker("POST", "/containers/" + container + "/rename?name=fifth", "");
+        docker("DELETE", "/containers/" + container, "");
+        docker("DELETE", "/volumes/logged", "");
+        assertThat(
+                        owner.done("GET", "/v1/audit?limit=12")
+                                .path("entries")
+                                .valueStream()
+                                .map(entry ->
+                                        Stream.of("from", "result", "action", "subject")
+                                                .map(member -> entry.path(member).asString())
+                                                .collect(Collectors.joining(" "))))
+                .containsExactly(
+                        "127.0.0.1 done vm.create first",
+                        "127.0.0.1 refused vm.screenshot first",
+                        "command done vm.rename first second",
+                        "command done vm.update second --cpus 2",
+                        "command done volume.create logged --label",
+                        "library done vm.update second name=third",
+                        "command done vm.remove third",
+"docker done image.import " + image.substring("sha256:".length()).substring(0, 12),
+"docker done vm.create fourth tiny:1",
+"docker done vm.rename fourth fifth",
+                        "docker done vm.remove fifth",
+                        "docker done volume.remove logged");
     }
 
     @Test

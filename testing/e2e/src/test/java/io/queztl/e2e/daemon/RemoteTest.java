@@ -3,6 +3,7 @@ package io.queztl.e2e.daemon;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.queztl.api.ForkOptions;
 import io.queztl.api.Node;
 import io.queztl.api.StreamRequest;
 import io.queztl.api.control.Operation;
@@ -57,6 +58,7 @@ class RemoteTest extends OwnFoldersFixture {
         useAVm(laptop);
         moveSnapshots(laptop);
         stayWithinTheRoles(laptop);
+        takeNames(laptop);
 
         // Founding a cluster keeps the tokens, and revoking one ends its streams.
         laptop.done("--remote admin cluster init --name a --address " + ownAddress());
@@ -170,6 +172,40 @@ class RemoteTest extends OwnFoldersFixture {
         laptop.refused(2, "does not work on a remote", "--remote admin prune");
         laptop.refused(2, "add -d", "--remote admin run");
         laptop.refused(11, "no remote 'other'", "--remote other volume ls");
+    }
+
+    /** No new or renamed VM of an operator's takes the place of one that only an admin changes. */
+    private void takeNames(Laptop laptop) throws Exception {
+        String tiny = " -m 16M --kernel " + TinyKernel.LOOP.write(folder);
+        laptop.done(
+                "--remote admin run -d --name web-1 --label %s=web".formatted(ForkOptions.LABEL)
+                        + tiny);
+        laptop.done("--remote admin stop --force web-1");
+        Node admin = Nodes.of(laptop.home().withRemote("admin"));
+        String id = admin.resolve("web-1").persistentId();
+        String prefix = id.substring(0, 12);
+        for (String line :
+                List.of(
+                        "run -d --name web-1",
+                        "run -d --rm --name web-1",
+                        "restore -d --name web-1 saved",
+                        "restore -d --rm --name web-1 saved",
+                        "fork web",
+                        "run -d --name " + prefix,
+                        "rename web " + prefix)) {
+            laptop.refused(
+                    16, "only an admin can displace VM 'web-1'", "--remote operator " + line);
+        }
+        assertThat(admin.resolve(id).name()).isEqualTo("web-1");
+
+        // Where it is allowed, the log shows it.
+        new Laptop(folder).done("run -d --name web-1" + tiny);
+        laptop.done("--remote admin stop --force web-1");
+        laptop.done("--remote admin run -d --name web-1" + tiny);
+        laptop.done("--remote admin rm -f web-1 web-1-1 web-1-2");
+        assertThat(laptop.done("--remote admin audit"))
+                .containsPattern("owner.* command +done +vm.displace +web-1 -> web-1-1")
+                .containsPattern("admin .* done +vm.displace +web-1 -> web-1-2");
     }
 
     /** A new cluster gets the tokens from the old one's backup. */
