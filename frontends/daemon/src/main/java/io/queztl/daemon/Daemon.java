@@ -295,7 +295,8 @@ public final class Daemon implements DaemonService {
                 Role.VIEWER,
                 "GET",
                 "/v1/tasks",
-                exchange -> exchange.json(200, tasks.list(exchange.caller())));
+                exchange ->
+                        exchange.json(200, tasks.list(exchange.caller(), exchange.flag("brief"))));
         router.add(
                 Role.VIEWER,
                 "GET",
@@ -303,6 +304,8 @@ public final class Daemon implements DaemonService {
                 exchange -> tasks.show(exchange, exchange.path("task")));
         VmRoutes.addTo(router, local.home(), new VmCreator(local, part), tasks);
         ClusterRoutes.addTo(router, part, tasks);
+        AsideRoutes.addTo(router, part);
+        ReservedRoutes.addTo(router, node, local.home());
         GroupRoutes.addTo(router, local.home(), tasks);
         StoreRoutes.addTo(router, tasks);
         SnapshotRoutes.addTo(router, tasks);

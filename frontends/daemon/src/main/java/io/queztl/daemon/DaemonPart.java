@@ -1,5 +1,6 @@
 package io.queztl.daemon;
 
+import io.queztl.api.cluster.AsidePeer;
 import io.queztl.base.json.Json;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.ClusterPart;
@@ -38,6 +39,7 @@ public final class DaemonPart {
     /** Returns the part of one membership. */
     ClusterPart join(Cluster joined) {
         joined.peerServer().add(Engine.class, Objects.requireNonNull(engine));
+        joined.peerServer().add(AsidePeer.class, AsideRoutes.peer(joined.home()));
         cluster = joined;
         return new ClusterPart() {
             private ClusterState seen = joined.store().current();

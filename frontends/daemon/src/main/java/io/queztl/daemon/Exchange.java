@@ -53,6 +53,11 @@ final class Exchange {
         return guard.view(caller, type, service);
     }
 
+    /** See {@link Guard#vmName}. */
+    String vmName(String text) {
+        return guard.vmName(text);
+    }
+
     /** See {@link Guard#check}. */
     void unlessAdmin(String action, String subject, Consumer<HostRule> check) {
         guard.check(caller, action, subject, check);

@@ -12,10 +12,12 @@ import io.queztl.guests.distro.Distro;
 import io.queztl.vmm.config.Membership;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 
 /** {@code /v1/images}, {@code /v1/networks} and {@code /v1/volumes}. */
 final class StoreRoutes {
@@ -155,9 +157,15 @@ final class StoreRoutes {
     private void listVolumes(Exchange exchange) throws Problem, IOException {
         boolean users = exchange.flag("users");
         List<Map<String, Object>> all = new ArrayList<>();
-        for (VolumeInfo volume : exchange.node().volumes().list()) {
+        List<VolumeInfo> volumes = new ArrayList<>(exchange.node().volumes().list());
+        if (exchange.flag("cluster")) {
+            volumes.addAll(exchange.node().volumes().elsewhere());
+        }
+        Set<String> names = new HashSet<>();
+        for (VolumeInfo volume : volumes) {
             Map<String, Object> members = volume.json();
-            if (users) {
+            // A name reaches only the first volume that has it.
+            if (names.add(volume.name()) && users) {
                 members.put("users", exchange.node().volumes().users(volume.name()));
             }
             all.add(members);

@@ -47,6 +47,7 @@ final class Tasks {
         private final String owner;
         private final String kind;
         private final @Nullable String vm;
+        private final @Nullable String vmName;
         private final Instant begun = Instant.now();
         private final CountDownLatch done = new CountDownLatch(1);
         // guarded by this
@@ -55,7 +56,9 @@ final class Tasks {
         private @Nullable Object result;
         private @Nullable Problem problem;
 
-        private Task(long id, String owner, String kind, @Nullable String vm) {
+        private Task(
+                long id, String owner, String kind, @Nullable String vm, @Nullable String vmName) {
+            this.vmName = vmName;
             this.owner = owner;
             this.id = id;
             this.kind = kind;
@@ -110,6 +113,8 @@ final class Tasks {
             members.put("id", id);
             members.put("kind", kind);
             members.put("vm", vm);
+            members.put("vmName", vmName);
+            members.put("who", owner);
             members.put("begun", begun.toString());
             members.put("state", !isDone() ? "running" : problem == null ? "done" : "failed");
             members.put("progress", progress);
@@ -138,7 +143,8 @@ final class Tasks {
     void start(Exchange exchange, String kind, @Nullable String vm, Work work)
             throws Problem, IOException, InterruptedException {
         int seconds = exchange.number("wait", 0, MOST_SECONDS);
-        Task task = begin(exchange.caller(), kind, vm, work);
+        Task task =
+                begin(exchange.caller(), kind, vm, vm == null ? null : exchange.vmName(vm), work);
         exchange.request().addIdleTimeoutListener(e -> false);
         task.await(seconds);
         Problem problem = task.problem();
@@ -149,8 +155,9 @@ final class Tasks {
         exchange.json(task.isDone() ? 200 : 202, task.members());
     }
 
-    private synchronized Task begin(Caller caller, String kind, @Nullable String vm, Work work) {
-        Task task = new Task(++last, caller.name(), kind, vm);
+    private synchronized Task begin(
+            Caller caller, String kind, @Nullable String vm, @Nullable String vmName, Work work) {
+        Task task = new Task(++last, caller.name(), kind, vm, vmName);
         all.put(task.id, task);
         if (all.size() > REMEMBERED) {
             // Drop the oldest finished task, if there is one.
@@ -168,13 +175,23 @@ final class Tasks {
         return all.values().stream().anyMatch(task -> !task.isDone());
     }
 
-    /** The recent tasks of a caller, or for an admin all; oldest first. */
-    synchronized List<Map<String, @Nullable Object>> list(Caller caller) {
-        return new ArrayList<>(
-                all.values().stream()
-                        .filter(task -> task.isVisibleTo(caller))
-                        .map(Task::members)
-                        .toList());
+    /**
+     * The recent tasks of a caller, or for an admin all; oldest first.
+     *
+     * @param brief leave their results out
+     */
+    synchronized List<Map<String, @Nullable Object>> list(Caller caller, boolean brief) {
+        List<Map<String, @Nullable Object>> tasks = new ArrayList<>();
+        for (Task task : all.values()) {
+            if (task.isVisibleTo(caller)) {
+                Map<String, @Nullable Object> members = task.members();
+                if (brief) {
+                    members.remove("result");
+                }
+                tasks.add(members);
+            }
+        }
+        return tasks;
     }
 
     /** Responds with a task, when it is done or after the {@code wait} seconds of the request. */

@@ -40,9 +40,6 @@ export async function signIn(token) {
   sessionStorage.setItem(TOKEN, token);
 }
 
-/** Whether the token is an admin's. The daemon decides; this only hides what it would refuse. */
-export const isAdmin = () => document.body.dataset.role === 'admin';
-
 /** Takes the token from the address, or else from another tab. */
 export async function findToken() {
   const given = location.hash.match(/^#([0-9a-f]{64})(\/.*)?$/);

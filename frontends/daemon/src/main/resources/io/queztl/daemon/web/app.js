@@ -12,6 +12,7 @@ import {networks} from './networks.js';
 import {nodes} from './nodes.js';
 import {button, changed, h} from './page.js';
 import {snapshots} from './snapshots.js';
+import {tasks} from './tasks.js';
 import {reveal, tokens} from './tokens.js';
 import {volumes} from './volumes.js';
 
@@ -27,6 +28,7 @@ const PAGES = [
   [/^#\/nodes$/, nodes],
   [/^#\/images$/, images],
   [/^#\/snapshots$/, snapshots],
+  [/^#\/tasks$/, tasks],
   [/^#\/backups$/, backups],
   [/^#\/tokens$/, tokens],
   [/^#\/audit$/, audit],

@@ -1,9 +1,11 @@
 // The form that creates a VM.
 import {restartField} from './actions.js';
-import {isAdmin, send, task} from './api.js';
+import {send, task} from './api.js';
+import {portsField} from './devices.js';
 import {checkbox, field, form, hint, input, lines, pairs, select, split} from './form.js';
 import {joinable} from './networks.js';
 import {h, vmAddress} from './page.js';
+import {may} from './roles.js';
 
 const area = (name, placeholder) => input(name, {rows: 2, placeholder}, 'textarea');
 
@@ -54,7 +56,7 @@ const MEMORY = {image: '512M', distro: '1G', iso: '2G'};
 const only = (sources, ...fields) => h('fieldset', {'data-sources': sources, disabled: !sources.includes('image')}, fields);
 
 function sourceField() {
-  const source = select('source', [['image', 'a container image'], ['distro', 'a distribution'], ...(isAdmin() ? [['iso', 'an ISO image']] : [])]);
+  const source = select('source', [['image', 'a container image'], ['distro', 'a distribution'], ...(may('admin') ? [['iso', 'an ISO image']] : [])]);
   source.addEventListener('change', () => {
     const {memory, screen} = source.form.elements;
     source.form.querySelectorAll('fieldset').forEach((set) => { set.disabled = !set.dataset.sources.includes(source.value); });
@@ -84,10 +86,12 @@ export async function createVm(image) {
       hint('The boot menu takes its keys from the Terminal tab.')),
     field('CPUs', input('cpus', {type: 'number', min: 1, value: 1, required: true})),
     field('Memory', input('memory', {value: MEMORY.image, required: true})),
-    field('Published ports', input('ports', {placeholder: '8080:80 2222:22'})),
+    portsField(),
     field('Network', select('nets', [['', 'its own'], ...networks.filter(joinable).map((network) => network.name)])),
     nodes.length ? nodeField(nodes) : null,
-    only('image distro', field('Volumes and folders, one per line', area('volumes', 'data:/var/lib/data\n/home/me/site:/srv:ro'))),
+    only('image distro', may('admin')
+      ? field('Volumes and folders, one per line', area('volumes', 'data:/var/lib/data\n/home/me/site:/srv:ro'))
+      : field('Volumes, one per line', area('volumes', 'data:/var/lib/data'))),
     only('image', field('Environment variables, one per line', area('environment', 'NAME=value'))),
     only('distro', field('Public SSH keys, one per line', area('sshKeys', 'ssh-ed25519 …'))),
     checkbox('screen', 'Add a screen'),

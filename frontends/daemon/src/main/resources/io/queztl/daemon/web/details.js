@@ -1,6 +1,8 @@
 // A VM's state and definition, as cards of facts.
+import {networkButtons, removeButton, storageButtons} from './devices.js';
 import {connectDialog, disconnect} from './networks.js';
 import {button, bytes, date, h} from './page.js';
+import {mayUse} from './roles.js';
 
 /** The VM's state with its colour. */
 export const stateOf = (vm) => h('span', {class: `state ${vm.state} ${vm.pid && vm.health || ''}`}, vm.state);
@@ -15,10 +17,10 @@ export const portLinks = (vm) => (vm.ports ?? []).map((port) => {
 });
 
 /** A card of terms and values. Facts without a value are left out, and so is an empty card. */
-function card(title, facts, action) {
+function card(title, facts, ...buttons) {
   const known = facts.filter(([, value]) => value !== undefined && value !== null);
-  return known.length || action ? h('section', {class: 'card'},
-    h('div', {class: 'bar heading'}, h('h2', {}, title), action),
+  return known.length || buttons.some(Boolean) ? h('section', {class: 'card'},
+    h('div', {class: 'bar heading'}, h('h2', {}, title), h('span', {class: 'buttons'}, buttons)),
     h('dl', {}, known.flatMap(([term, value]) => [h('dt', {}, term), h('dd', {}, value)]))) : null;
 }
 
@@ -36,6 +38,7 @@ const general = (vm) => card('General', [
   ['Nodes', vm.spec?.nodes?.transport && `${vm.spec.nodes.count}, by ${vm.spec.nodes.transport}`],
   ['Health', vm.health],
   ['Restart policy', vm.restart],
+  ['Failover', vm.node && vm.spec && (vm.placement?.ha ?? 'off')],
   ['Placement', vm.scheduling],
   ['Created', date(vm.created)],
   ['Started', date(vm.started)],
@@ -46,24 +49,48 @@ const general = (vm) => card('General', [
   ['ID', code(vm.id?.slice(0, 12))],
 ]);
 
-function network(vm) {
-  const links = devices(vm, 'net').map((device) => device.link);
-  const joined = links.flatMap((link) => link.networks ?? []).map((each) => ['Network', [
-    h('span', {}, h('a', {href: '#/networks'}, each.network),
-      each.address && ` at ${each.address}`, each.aliases?.length ? ` as ${each.aliases.join(', ')}` : null),
-    button('Disconnect', () => disconnect(each.network, vm))]]);
-  return card('Network', [
-    ...links.map((link) => ['Interface', link.kind === 'user' ? 'user mode' : link.kind]),
-    ...portLinks(vm).map((link) => ['Published port', link]),
-    ...joined,
-  ], links.some((link) => link.kind === 'user') ? button('Join a network', () => connectDialog(null, vm)) : null);
+/** The published ports, each with the text that unpublishes it. A stopped VM has only those of its definition. */
+function ports(vm, links) {
+  const texts = vm.ports ?? links.flatMap((link) => link.options?.forwards ?? [])
+    .map((port) => `${port.host.replace(/:0$/, ':any')}->${port.guestPort}/${port.udp ? 'udp' : 'tcp'}`);
+  const inGuest = (text) => text.split('->')[1];
+  return portLinks({...vm, ports: texts}).map((link, i) => {
+    const shared = texts.some((other, j) => j !== i && inGuest(other) === inGuest(texts[i])) && !texts[i].includes(':any');
+    const key = shared ? texts[i].replace('->', ':') : inGuest(texts[i]);
+    return ['Published port', [link, removeButton(vm, 'ports', key, `port ${link.textContent}`)]];
+  });
 }
 
-const storage = (vm) => card('Volumes, folders and disks', devices(vm, 'share', 'disk').map((device) => [
-  vm.spec.mounts?.[device.tag ?? device.serial] ?? device.tag ?? (device.cdrom ? 'CD-ROM' : 'Disk'),
-  [device.volume ? h('a', {href: '#/volumes'}, device.volume) : code(device.folder ?? device.location),
-    (device.kind === 'share' ? !device.writable : device.readOnly) ? h('span', {class: 'badge'}, 'read-only') : null],
-]));
+function network(vm) {
+  const links = devices(vm, 'net').map((device) => device.link);
+  const userMode = links.some((link) => link.kind === 'user');
+  const joined = links.flatMap((link) => link.networks ?? []).map((each) => {
+    const address = vm.addresses?.get(each.network) ?? each.address;
+    return ['Network', [
+      h('span', {}, h('a', {href: '#/networks'}, each.network),
+        address && ` at ${address}`, each.aliases?.length ? ` as ${each.aliases.join(', ')}` : null),
+      mayUse(vm) ? button('Disconnect', () => disconnect(each.network, vm)) : null]];
+  });
+  return card('Network', [
+    ...links.map((link, i) => ['Interface',
+      [h('span', {}, link.kind === 'user' ? 'user mode' : link.kind), removeButton(vm, 'nets', `${i}`, `interface ${i}`)]]),
+    ...ports(vm, links),
+    ...joined,
+  ], userMode && mayUse(vm) ? button('Join a network', () => connectDialog(null, vm)) : null, ...networkButtons(vm, userMode));
+}
+
+function storageFact(vm, device) {
+  const path = vm.spec.mounts?.[device.tag ?? device.serial] ?? device.tag;
+  const source = device.volume ?? device.folder ?? device.location;
+  const folder = device.kind === 'share';
+  return [path ?? (device.cdrom ? 'CD-ROM' : 'Disk'), [
+    h('span', {}, device.volume ? h('a', {href: '#/volumes'}, source) : code(source),
+      (folder ? !device.writable : device.readOnly) ? h('span', {class: 'badge'}, 'read-only') : null),
+    folder && vm.pid ? null : removeButton(vm, path ? 'volumes' : 'disks', path ?? (device.serial || device.location), source)]];
+}
+
+const storage = (vm) => card('Volumes, folders and disks', devices(vm, 'share', 'disk').map((device) => storageFact(vm, device)),
+  ...storageButtons(vm));
 
 const settings = (title, object) => card(title, Object.entries(object ?? {}).map(([name, value]) => [name, code(value)]));
 

@@ -1,7 +1,9 @@
 // The groups of the cluster, each with its members and its latest events.
 import {send, task} from './api.js';
+import {portsField} from './devices.js';
 import {field, form, input, split} from './form.js';
 import {button, changed, confirmed, gauge, h, heading, keepCurrent, percent, vmLink} from './page.js';
+import {forRole, mayUse, withReserved} from './roles.js';
 
 const SHOWN_EVENTS = 4;
 
@@ -32,7 +34,7 @@ function create() {
     field('Name', input('name', {required: true})),
     field('Image', input('image', {required: true, placeholder: 'nginx:alpine'})),
     field('Shell command', input('command', {placeholder: 'that of the image'}), true),
-    field('Published ports', input('ports', {placeholder: '8080:80'})),
+    portsField(),
     field('Networks', input('networks')),
     field('Memory of a member', input('memory', {placeholder: '256M'})),
     ...policyFields({min: 1, max: 3, cpuTarget: 70}));
@@ -80,7 +82,7 @@ function card(group, quorum) {
     members(group),
     group.events.slice(-SHOWN_EVENTS).map((event) => h('p', {class: 'soft'},
       `${new Date(event.time).toLocaleTimeString()} ${event.event}: ${event.message}`)),
-    quorum && group.state !== 'removing' ? h('div', {class: 'bar'},
+    quorum && mayUse(group) && group.state !== 'removing' ? h('div', {class: 'bar'},
       button('Scale', () => scale(group)),
       button('Update', () => update(group)),
       button('Delete', () => remove(group), 'bad')) : null);
@@ -94,8 +96,9 @@ const none = (cluster) => h('div', {class: 'card empty'},
 export async function groups(gone) {
   const add = button('Create group', create, 'main');
   const content = h('div');
+  const mark = withReserved('groups');
   const load = async () => {
-    const [cluster, all] = await Promise.all([send('GET', '/v1/cluster'), send('GET', '/v1/groups')]);
+    const [cluster, all] = await Promise.all([send('GET', '/v1/cluster'), send('GET', '/v1/groups').then(mark)]);
     // CPU use changes all the time, and a redraw takes the focus.
     const coarse = JSON.stringify(all, (key, value) => (key === 'cpuPercent' ? percent(value) : value));
     return [{cluster, all}, [cluster.member, cluster.quorum, coarse]];
@@ -104,5 +107,5 @@ export async function groups(gone) {
     add.hidden = !cluster.quorum;
     content.replaceChildren(all.length ? h('div', {class: 'nodes'}, all.map((group) => card(group, cluster.quorum))) : none(cluster));
   }, 2000, gone);
-  return [heading('Groups', add), content];
+  return [heading('Groups', forRole('operator', add)), content];
 }

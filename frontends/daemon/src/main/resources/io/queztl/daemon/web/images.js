@@ -4,6 +4,7 @@ import {createVm} from './create.js';
 import {input} from './form.js';
 import {actionButton, list, titled} from './list.js';
 import {button, bytes, changed, h, heading, keepCurrent, shortImage, vmLink, withProgress} from './page.js';
+import {forRole} from './roles.js';
 
 const REMOVE = {title: 'Delete', warning: 'VMs that were created from an image keep their disks.',
   run: (each) => send('DELETE', `/v1/images/${each.image}`)};
@@ -14,7 +15,7 @@ const COLUMNS = [
   {title: 'Size', kind: 'number', value: (each) => each.bytes, cell: (each) => bytes(each.bytes)},
   {title: 'Used by', kind: 'lines', value: (each) => each.users.map((vm) => vm.name).join(' '),
     cell: (each) => each.users.map((vm) => vmLink(vm, each.users))},
-  {kind: 'actions', cell: (each) => [button('Run', () => createVm(each.name)), actionButton(REMOVE, each)]},
+  {kind: 'actions', cell: (each) => [forRole('operator', button('Run', () => createVm(each.name))), actionButton(REMOVE, each)]},
 ];
 
 /** The page. */
@@ -35,5 +36,5 @@ export async function images(gone) {
       changed();
     }
   }, 'main');
-  return [heading('Images', name, pull), table.element];
+  return [heading('Images', forRole('operator', name), forRole('operator', pull)), table.element];
 }

@@ -1,12 +1,15 @@
 // A table that can be filtered and sorted, and whose rows can be selected. On a phone, each row is a block.
 import {input, split} from './form.js';
 import {button, changed, confirmed, fill, h, notify} from './page.js';
+import {may} from './roles.js';
 
 /** The filter and the order of each list, which outlast a visit to another page. */
 const views = new Map();
 const collator = new Intl.Collator(undefined, {numeric: true});
 const compare = (a, b) => (typeof a === 'number' ? a - b : collator.compare(a ?? '', b ?? ''));
 const NAMED_IN_QUESTION = 8;
+
+const isAllowed = (action) => may(action.role ?? 'operator');
 
 /** Applies an action to items. One failure does not stop the others. */
 async function apply(action, items) {
@@ -20,10 +23,10 @@ async function apply(action, items) {
 
 /**
  * The button of an action, or null if it applies to none of the items. An action has a `title` and `run(item)`, and may
- * have `applies(item)`, and a `warning` that the user must confirm.
+ * have `applies(item)`, a `warning` that the user must confirm, and a `role` other than operator.
  */
 export function actionButton(action, ...items) {
-  const some = items.filter(action.applies ?? Boolean);
+  const some = isAllowed(action) ? items.filter(action.applies ?? Boolean) : [];
   return some.length ? button(action.title, () => apply(action, some), action.warning ? 'bad' : '') : null;
 }
 
@@ -61,7 +64,7 @@ export function list(title, {columns, bulk = [], empty}) {
   };
   const heads = columns.map((column) => h('th', {scope: 'col', class: column.kind},
     column.value ? h('button', {type: 'button', click: sortBy(column)}, column.title) : column.title));
-  const selector = (tag, box) => (bulk.length ? h(tag, {class: 'select'}, box) : null);
+  const selector = (tag, box) => (bulk.some(isAllowed) ? h(tag, {class: 'select'}, box) : null);
   const body = h('tbody');
   const content = h('div', {},
     h('div', {class: 'bar tools'}, filter, count, buttons),

@@ -4,8 +4,10 @@ import {send, vmPath} from './api.js';
 import {charts} from './chart.js';
 import {details, stateOf} from './details.js';
 import {actionButton} from './list.js';
+import {addressesOf} from './networks.js';
 import {output} from './output.js';
 import {fill, h, keepCurrent, span, stopped, vmAddress} from './page.js';
+import {mayUse, withReserved} from './roles.js';
 import {snapshotList} from './snapshots.js';
 
 const warning = (text) => h('p', {class: 'card warning'}, text);
@@ -22,6 +24,7 @@ const notices = (vm) => [
     ? warning(`The node ${vm.node} does not answer. The VM may still be running there.`)
     : vm.reason && warning(vm.reason),
   vm.checkpoint && protection(vm.checkpoint),
+  vm.reserved && h('p', {class: 'soft'}, `You can start, stop and pause it, but ${vm.reserved}`),
 ];
 
 const summary = (vm) => [
@@ -66,7 +69,6 @@ function tabs(views, opened, gone) {
   }
   return {
     elements: [h('div', {class: 'tabs', role: 'tablist'}, Object.values(buttons)), place],
-    buttons,
     /** Closes all panels, and creates one anew. */
     reopen(id = current) {
       [...panels.keys()].forEach(close);
@@ -75,10 +77,16 @@ function tabs(views, opened, gone) {
   };
 }
 
+/** A VM of the foreground has no stored definition. */
+const hasScreen = async (vm) => vm.spec?.devices?.some((device) => device.kind === 'display')
+  ?? (vm.pid && send('GET', `${vmPath(vm)}/display`).catch(() => false));
+
 /** The page; `first` names the tab that it opens with. */
 export async function machine(name, first, gone) {
   let vm = await send('GET', vmPath({name}));
   const path = vmPath(vm);
+  const mark = withReserved(`vms?vm=${encodeURIComponent(vm.id ?? vm.name)}`);
+  [vm] = await mark([vm]);
   const title = h('h1');
   const state = h('span', {class: 'summary'});
   const actions = h('span', {class: 'buttons'});
@@ -99,18 +107,17 @@ export async function machine(name, first, gone) {
   };
   const views = {
     overview: {title: 'Overview', create: overview},
-    shell: {title: 'Shell', lasting: true, create: live('./terminal.js', 'shell')},
-    terminal: {title: 'Terminal', lasting: true, create: live('./terminal.js', 'vmConsole')},
-    screen: {title: 'Screen', create: live('./screen.js', 'screen')},
+    ...mayUse(vm) && {
+      shell: {title: 'Shell', lasting: true, create: live('./terminal.js', 'shell')},
+      terminal: {title: 'Terminal', lasting: true, create: live('./terminal.js', 'vmConsole')},
+    },
+    ...mayUse(vm) && await hasScreen(vm) && {screen: {title: 'Screen', create: live('./screen.js', 'screen')}},
     output: {title: 'Output', create: async (signal) => output(vm.name, path, signal)},
     snapshots: {title: 'Snapshots', create: (signal) => snapshotList(vm, signal)},
     json: {title: 'JSON', create: async () => json},
   };
   const panels = tabs(views, (id) => history.replaceState(null, '', vmAddress(name, id)), gone);
-  // A VM of the foreground has no stored definition.
-  panels.buttons.screen.hidden = !(vm.spec?.devices?.some((device) => device.kind === 'display')
-    ?? (vm.pid && await send('GET', `${path}/display`).catch(() => false)));
-  let wanted = Object.hasOwn(views, first) && !panels.buttons[first].hidden ? first : 'overview';
+  let wanted = Object.hasOwn(views, first) ? first : 'overview';
   if (wanted === 'terminal' && stopped(vm)) {
     wanted = 'output';
   }
@@ -124,14 +131,15 @@ export async function machine(name, first, gone) {
     fill(state, summary(vm));
     fill(actions, Object.values(ACTIONS).map((action) => actionButton(action, vm)), [vm.name, vm.node]);
     fill(notes, notices(vm));
-    fill(facts, details(vm));
-    fill(json, JSON.stringify({...vm, uptimeSeconds: undefined}, null, 2));
+    fill(facts, details(vm), [vm.name, vm.pid]);
+    fill(json, JSON.stringify({...vm, uptimeSeconds: undefined, reserved: undefined, addresses: undefined}, null, 2));
     load.hidden = !vm.pid;
     if (restarted) {
       panels.reopen();
     }
   };
-  const inspect = async () => [await send('GET', path).catch((error) => {
+  const complete = async (now) => ({...(await mark([now]))[0], addresses: await addressesOf(now)});
+  const inspect = async () => [await send('GET', path).then(complete).catch((error) => {
     if (error.status !== 404) {
       throw error;
     }

@@ -6,6 +6,7 @@ import {portLinks, stateOf} from './details.js';
 import {totals} from './host.js';
 import {actionButton, list, titled} from './list.js';
 import {ago, button, bytes, counted, fill, h, heading, keepCurrent, percent, shortImage, span, vmAddress, vmLink} from './page.js';
+import {forRole, mayUse, withReserved} from './roles.js';
 
 function remark(vm) {
   const text = vm.reason ?? (vm.pid
@@ -26,7 +27,7 @@ const columns = (clustered) => [
     cell: (vm) => vm.memoryBytes && share(bytes(vm.load?.residentBytes), `${bytes(vm.memoryBytes)} RAM`)},
   {title: 'Ports', kind: 'lines', value: (vm) => vm.ports?.join(' '), cell: portLinks},
   {kind: 'actions', cell: (vm) => [
-    vm.state === 'running' ? h('a', {class: 'button', href: vmAddress(vm.id ?? vm.name, 'shell')}, 'Shell') : null,
+    vm.state === 'running' && mayUse(vm) ? h('a', {class: 'button', href: vmAddress(vm.id ?? vm.name, 'shell')}, 'Shell') : null,
     ...[ACTIONS.resume, ACTIONS.start, ACTIONS.stop].map((action) => actionButton(action, vm))]},
 ].filter(Boolean);
 
@@ -36,12 +37,13 @@ export async function machines(gone) {
   const table = list('VMs', {
     columns: columns((await send('GET', '/v1/cluster')).member),
     bulk: [ACTIONS.start, ACTIONS.stop, ACTIONS.restart, ACTIONS.forceStop, ACTIONS.remove],
-    empty: [h('p', {}, 'No VMs yet.'), button('Create one', createVm, 'main')],
+    empty: [h('p', {}, 'No VMs yet.'), forRole('operator', button('Create one', createVm, 'main'))],
   });
-  const load = async () => [await Promise.all(['vms?all=true', 'host', 'load'].map((path) => send('GET', `/v1/${path}`)))];
+  const mark = withReserved('vms');
+  const load = async () => [await Promise.all([send('GET', '/v1/vms?all=true').then(mark), send('GET', '/v1/host'), send('GET', '/v1/load')])];
   await keepCurrent(load, ([all, host, loads]) => {
     fill(tiles, totals(host, all));
     table.show(all.map((vm) => ({...vm, link: () => vmLink(vm, all), load: vm.pid && loads[vm.id ?? vm.name]})));
   }, 3000, gone);
-  return [heading('VMs', button('Create VM', createVm, 'main')), tiles, table.element];
+  return [heading('VMs', forRole('operator', button('Create VM', createVm, 'main'))), tiles, table.element];
 }

@@ -14,6 +14,20 @@ const PHASES = {
 /** Cancels the migration of a VM, which keeps running at its source. */
 export const cancelMigration = (vm) => send('POST', `/v1/vms/${encodeURIComponent(vm)}/cancel-migration`);
 
+/** Nothing remains until the source has measured its memory. */
+const totalBytes = (now) => (now?.remainingBytes > 0 ? now.sentBytes + now.remainingBytes : 0);
+
+/** How much of a migration is done, from 0 to 1; null if that is unknown. */
+export const migrationFraction = (now) => (totalBytes(now) > 0 ? now.sentBytes / totalBytes(now) : null);
+
+/** The phase and the figures of a migration. */
+export const migrationText = (now) => [
+  now ? PHASES[now.phase] ?? now.phase : 'Starting',
+  totalBytes(now) > 0 && `${bytes(now.sentBytes)} of ${bytes(totalBytes(now))}`,
+  now?.round > 1 && `round ${now.round}`,
+  now?.throttlePercent > 0 && `guest slowed by ${now.throttlePercent} %`,
+].filter(Boolean).join(' · ');
+
 /** A progress bar with a line of text, which also shows the result or the error. */
 function progressView() {
   const bar = h('progress', {class: 'wide', hidden: true, 'aria-label': 'Progress'});
@@ -24,17 +38,10 @@ function progressView() {
     line.classList.toggle('bad', bad);
   };
   const show = (now, prefix = '') => {
-    // Nothing remains until the source has measured its memory.
-    const total = now?.remainingBytes > 0 ? now.sentBytes + now.remainingBytes : 0;
-    say(prefix + [
-      now ? PHASES[now.phase] ?? now.phase : 'Starting',
-      total > 0 && `${bytes(now.sentBytes)} of ${bytes(total)}`,
-      now?.round > 1 && `round ${now.round}`,
-      now?.throttlePercent > 0 && `guest slowed by ${now.throttlePercent} %`,
-    ].filter(Boolean).join(' · '));
+    say(prefix + migrationText(now));
     bar.hidden = false;
-    if (total > 0) {
-      bar.value = now.sentBytes / total;
+    if (totalBytes(now) > 0) {
+      bar.value = migrationFraction(now);
     } else {
       bar.removeAttribute('value');
     }

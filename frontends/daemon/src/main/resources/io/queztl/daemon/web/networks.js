@@ -3,10 +3,11 @@ import {send} from './api.js';
 import {checkbox, field, form, input, select, split} from './form.js';
 import {actionButton, list, titled} from './list.js';
 import {button, changed, confirmed, h, heading, keepCurrent} from './page.js';
+import {forRole, may, mayUse, withReserved} from './roles.js';
 
 const path = (name) => `/v1/networks/${encodeURIComponent(name)}`;
 
-const REMOVE = {title: 'Delete', applies: (network) => !network.members?.length,
+const REMOVE = {title: 'Delete', applies: (network) => !network.members?.length && (!network.bridge || may('admin')),
   warning: 'Stopped VMs that are connected to a network need it to start.', run: (network) => send('DELETE', path(network.name))};
 
 /** Whether VMs can be connected to a network. */
@@ -22,7 +23,7 @@ const create = () => form('Create network', 'Create',
 /** Opens the dialog that connects a VM to a network; the user chooses the one that is not given. */
 export async function connectDialog(network, vm) {
   const networks = network ? [network] : (await send('GET', '/v1/networks')).filter(joinable);
-  const vms = vm ? [vm] : await send('GET', '/v1/vms?all=true');
+  const vms = vm ? [vm] : (await send('GET', '/v1/vms?all=true').then(withReserved('vms'))).filter(mayUse);
   if (!networks.length || !vms.length) {
     throw new Error(`There is no ${vms.length ? 'network' : 'VM'} yet; create one first.`);
   }
@@ -42,6 +43,15 @@ export async function disconnect(name, vm) {
   }
 }
 
+/** The addresses that a running VM has, by the names of its networks. */
+export async function addressesOf(vm) {
+  const joined = (vm.pid && vm.spec?.devices || []).flatMap((device) => device.link?.networks ?? []);
+  // Other VMs may have its name as an alias, but not its short id.
+  const addressIn = (network) => network.members?.find((member) => member.names.includes(vm.id.slice(0, 12)))?.address
+    ?? network.members?.find((member) => member.names[0] === vm.name)?.address;
+  return new Map(await Promise.all(joined.map(async ({network}) => [network, await send('GET', path(network)).then(addressIn, () => null)])));
+}
+
 const traits = (network) => network.damaged
   ?? [network.internal && 'internal', network.scope, network.bridge && `bridge ${network.bridge}`].filter(Boolean).join(', ');
 
@@ -52,7 +62,7 @@ const COLUMNS = [
   {title: 'Running VMs', kind: 'lines', value: (network) => network.members?.flatMap((vm) => [vm.address, ...vm.names]).join(' '),
     cell: (network) => network.members?.map((vm) => h('span', {}, h('code', {}, vm.address), ` ${vm.names.join(', ')}`))},
   {kind: 'actions', cell: (network) => [
-    joinable(network) ? button('Connect a VM', () => connectDialog(network)) : null, actionButton(REMOVE, network)]},
+    joinable(network) && may('operator') ? button('Connect a VM', () => connectDialog(network)) : null, actionButton(REMOVE, network)]},
 ];
 
 /** The page. */
@@ -60,5 +70,5 @@ export async function networks(gone) {
   const table = list('networks', {columns: COLUMNS, bulk: [REMOVE], empty: 'No networks yet. The VMs in a network reach each other by name.'});
   const withMembers = (network) => send('GET', path(network.name)).catch(() => network);
   await keepCurrent(async () => [await Promise.all((await send('GET', '/v1/networks')).map(withMembers))], table.show, 5000, gone);
-  return [heading('Networks', button('Create network', create, 'main')), table.element];
+  return [heading('Networks', forRole('operator', button('Create network', create, 'main'))), table.element];
 }

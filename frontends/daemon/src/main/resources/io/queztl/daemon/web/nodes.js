@@ -1,7 +1,8 @@
 // The nodes of the cluster, each with its VMs.
 import {send} from './api.js';
-import {button, bytes, changed, counted, gauge, h, heading, keepCurrent, modal, vmLink} from './page.js';
+import {button, bytes, changed, counted, date, gauge, h, heading, keepCurrent, modal, vmLink} from './page.js';
 import {cancelMigration, drainDialog, migrateDialog} from './migration.js';
+import {forRole, may, mayUse, withReserved} from './roles.js';
 
 const noCluster = () => h('div', {class: 'card empty'},
   h('p', {}, 'This host is not in a cluster. In a cluster, VMs run on any node and migrate while they run.'),
@@ -16,9 +17,9 @@ function vmAction(vm, cluster) {
   const migration = cluster.migrations.find((each) => each.id === vm.id);
   if (migration) {
     return [h('span', {class: 'soft'}, `to ${migration.target} `),
-      button('Cancel', () => cancelMigration(vm.id).then(changed), 'bad')];
+      forRole('operator', button('Cancel', () => cancelMigration(vm.id).then(changed), 'bad'))];
   }
-  return vm.id && vm.state !== 'unknown' && cluster.quorum ? button('Migrate', () => migrateDialog(vm)) : '';
+  return mayUse(vm) && vm.id && vm.state !== 'unknown' && cluster.quorum ? button('Migrate', () => migrateDialog(vm)) : '';
 }
 
 function vmTable(node, cluster, all) {
@@ -31,7 +32,11 @@ function vmTable(node, cluster, all) {
     : h('p', {class: 'soft'}, 'No VMs.'));
 }
 
-function card(node, cluster, vms) {
+const asideCopy = (node) => ({id, vm, time, reason}) => h('p', {class: 'card warning'},
+  vm ? `A copy of ${vm} was set aside on ${date(time)}, because ${reason}. ` : 'A copy of a VM was set aside. ',
+  `On ${node.name}, `, h('code', {}, `queztl cluster aside restore ${id}`), ' makes a VM of it, and ', h('code', {}, 'aside rm'), ' deletes it.');
+
+function card(node, cluster, vms, aside = []) {
   const used = node.memoryBytes - node.freeMemoryBytes;
   const undrain = () => send('POST', `/v1/nodes/${encodeURIComponent(node.name)}/undrain`).then(changed);
   return h('section', {class: 'card node', 'data-node': node.name},
@@ -46,7 +51,8 @@ function card(node, cluster, vms) {
       gauge('Memory', used, node.memoryBytes, `${bytes(node.freeMemoryBytes)} free of ${bytes(node.memoryBytes)}`),
     ] : h('p', {}, 'The node does not answer. Its VMs may still be running.'),
     vmTable(node, cluster, vms),
-    cluster.quorum ? h('div', {class: 'bar'},
+    aside.map(asideCopy(node)),
+    cluster.quorum && may('admin') ? h('div', {class: 'bar'},
       node.reachable ? button('Drain', () => drainDialog(node)) : null,
       node.drained ? button('Undrain', undrain) : null) : null);
 }
@@ -66,17 +72,27 @@ const noQuorum = () => h('p', {class: 'card warning', role: 'alert'},
 export async function nodes(gone) {
   const add = button('Add node', addNode, 'main');
   const content = h('div');
+  const mark = withReserved('vms');
+  // The other nodes are asked for these, and the page does not wait for a silent one.
+  let aside = new Map();
+  keepCurrent(async () => [await send('GET', '/v1/cluster/aside')], (copies) => {
+    const before = JSON.stringify([...aside]);
+    aside = new Map(Object.entries(copies));
+    if (JSON.stringify([...aside]) !== before) {
+      changed();
+    }
+  }, 10000, gone).catch(console.warn);
   const load = async () => {
-    const [cluster, vms] = await Promise.all([send('GET', '/v1/cluster'), send('GET', '/v1/vms?all=true')]);
+    const [cluster, vms] = await Promise.all([send('GET', '/v1/cluster'), send('GET', '/v1/vms?all=true').then(mark)]);
     // Free memory changes all the time, and a redraw takes the focus.
     const coarse = cluster.nodes.map((node) => ({...node, freeMemoryBytes: bytes(node.freeMemoryBytes)}));
-    return [{cluster, vms}, [{...cluster, nodes: coarse}, vms.map((vm) => ({...vm, uptimeSeconds: 0, checkpoint: null}))]];
+    return [{cluster, vms}, [{...cluster, nodes: coarse}, vms.map((vm) => ({...vm, uptimeSeconds: 0, checkpoint: null})), [...aside]]];
   };
   await keepCurrent(load, ({cluster, vms}) => {
     add.hidden = !cluster.quorum;
     content.replaceChildren(cluster.member
-      ? h('div', {}, cluster.quorum ? null : noQuorum(), h('div', {class: 'nodes'}, cluster.nodes.map((node) => card(node, cluster, vms))))
+      ? h('div', {}, cluster.quorum ? null : noQuorum(), h('div', {class: 'nodes'}, cluster.nodes.map((node) => card(node, cluster, vms, aside.get(node.name)))))
       : noCluster());
   }, 2000, gone);
-  return [heading('Nodes', add), content];
+  return [heading('Nodes', forRole('admin', add)), content];
 }

@@ -1,17 +1,19 @@
 // The list of snapshots: of all VMs, or of one.
 import {send, task, vmPath} from './api.js';
+import {portsField} from './devices.js';
 import {field, form, hint, input, split} from './form.js';
 import {actionButton, list, titled} from './list.js';
 import {button, bytes, date, heading, keepCurrent, notify, vmAddress} from './page.js';
+import {mayUse, withReserved} from './roles.js';
 
 const path = (snapshot) => `/v1/snapshots/${encodeURIComponent(snapshot.name)}`;
 
-const REMOVE = {title: 'Delete', warning: 'VMs that were restored from a snapshot do not need it.',
+const REMOVE = {title: 'Delete', applies: mayUse, warning: 'VMs that were restored from a snapshot do not need it.',
   run: (snapshot) => send('DELETE', path(snapshot))};
 
 const restore = (snapshot) => form(`Restore ${snapshot.name} as a new VM`, 'Restore', async ({name, ports}, progress) => {
   location.hash = vmAddress((await task(`${path(snapshot)}/restore`, {name, ports: split(ports)}, progress)).vm);
-}, field('Name', input('name', {placeholder: 'generated'})), field('Published ports', input('ports', {placeholder: "the snapshot's"})));
+}, field('Name', input('name', {placeholder: 'generated'})), portsField({placeholder: "the snapshot's"}));
 
 const rollBack = (vm, snapshot) => form(`Roll ${vm.name} back to ${snapshot.name}`, 'Roll back', async (_, progress) => {
   await task(`${vmPath(vm)}/rollback`, {snapshot: snapshot.name}, progress);
@@ -26,13 +28,15 @@ export async function snapshotList(vm, gone) {
       !vm && {title: 'VM', value: (each) => each.vm},
       {title: 'Taken', value: (each) => each.taken, cell: (each) => date(each.taken)},
       {title: 'Size', kind: 'number', value: (each) => each.bytes, cell: (each) => bytes(each.bytes)},
-      {kind: 'actions', cell: (each) => [
-        vm?.id && button('Roll back', () => rollBack(vm, each)), button('Restore', () => restore(each)), actionButton(REMOVE, each)]},
+      {kind: 'actions', cell: (each) => (mayUse(each) ? [
+        vm?.id && mayUse(vm) ? button('Roll back', () => rollBack(vm, each)) : null,
+        button('Restore', () => restore(each)), actionButton(REMOVE, each)] : null)},
     ].filter(Boolean),
     bulk: [REMOVE],
     empty: 'No snapshots yet. The button Snapshot of a running VM takes one.',
   });
-  const load = async () => [(await send('GET', '/v1/snapshots')).filter((each) => !vm || each.vm === vm.name)];
+  const mark = withReserved('snapshots');
+  const load = async () => [(await send('GET', '/v1/snapshots').then(mark)).filter((each) => !vm || each.vm === vm.name)];
   await keepCurrent(load, table.show, 10000, gone);
   return table.element;
 }

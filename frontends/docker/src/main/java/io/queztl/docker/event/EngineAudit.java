@@ -29,7 +29,10 @@ public final class EngineAudit {
                     case "unpause" -> "resume";
                     default -> event.action();
                 };
-        String subject = event.attributes().getOrDefault("name", event.id()).replaceFirst("^sha256:(.{12}).*", "$1");
+        String subject =
+                event.attributes()
+                        .getOrDefault("name", event.id())
+                        .replaceFirst("^sha256:(.{12}).*", "$1");
         if (noun.equals("network") && event.attributes().get("container") instanceof String vm) {
             subject = AuditText.vmName(home, vm) + " " + subject;
         }

@@ -280,7 +280,19 @@ class AccessTest {
 
     /** Returns the first JSON value of the engine's response. */
     private JsonNode docker(String method, String path, String body) throws Exception {
-        String response = Tool.run("curl", "-sSf", "--unix-socket", folder.resolve("queztl/docker-engine").toString(), "-X", method, "-H", "Content-Type: application/json", "--data-binary", body, "http://docker" + path);
+        String response =
+                Tool.run(
+                        "curl",
+                        "-sSf",
+                        "--unix-socket",
+                        folder.resolve("queztl/docker-engine").toString(),
+                        "-X",
+                        method,
+                        "-H",
+                        "Content-Type: application/json",
+                        "--data-binary",
+                        body,
+                        "http://docker" + path);
         return JsonMapper.shared().readTree(response.lines().findFirst().orElse("{}"));
     }
 
@@ -300,9 +312,17 @@ class AccessTest {
         node.done("rm third");
         Path archive = folder.resolve("image.tar");
         Tool.run("tar", "-C", "/", "-cf", archive.toString(), "etc/passwd");
-        String image = docker("POST", "/images/create?fromSrc=-&repo=tiny&tag=1", "@" + archive).path("status").asString();
+        String image =
+                docker("POST", "/images/create?fromSrc=-&repo=tiny&tag=1", "@" + archive)
+                        .path("status")
+                        .asString();
         String container =
-                docker("POST", "/containers/create?name=fourth", json("{'Image':'tiny:1','Cmd':['true']}")).path("Id").asString();
+                docker(
+                                "POST",
+                                "/containers/create?name=fourth",
+                                json("{'Image':'tiny:1','Cmd':['true']}"))
+                        .path("Id")
+                        .asString();
         docker("POST", "/containers/" + container + "/rename?name=fifth", "");
         docker("DELETE", "/containers/" + container, "");
         docker("DELETE", "/volumes/logged", "");
@@ -322,9 +342,10 @@ class AccessTest {
                         "command done volume.create logged --label",
                         "library done vm.update second name=third",
                         "command done vm.remove third",
-"docker done image.import " + image.substring("sha256:".length()).substring(0, 12),
-"docker done vm.create fourth tiny:1",
-"docker done vm.rename fourth fifth",
+                        "docker done image.import "
+                                + image.substring("sha256:".length()).substring(0, 12),
+                        "docker done vm.create fourth tiny:1",
+                        "docker done vm.rename fourth fifth",
                         "docker done vm.remove fifth",
                         "docker done volume.remove logged");
     }

@@ -5,6 +5,7 @@ import io.queztl.api.Node;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.access.AccessService;
 import io.queztl.api.appliance.ApplianceService;
+import io.queztl.api.cluster.AsidePeer;
 import io.queztl.api.cluster.FailoverService;
 import io.queztl.api.cluster.GpuLending;
 import io.queztl.api.cluster.Invitations;
@@ -73,6 +74,7 @@ final class WireNames {
                     AccessService.class,
                     Admission.class,
                     ApplianceService.class,
+                    AsidePeer.class,
                     CheckpointPeer.class,
                     ContentPeer.class,
                     DataPeer.class,

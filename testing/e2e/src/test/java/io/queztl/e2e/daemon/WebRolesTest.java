@@ -1,0 +1,248 @@
+package io.queztl.e2e.daemon;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.api.spec.Restart;
+import io.queztl.base.json.Json;
+import io.queztl.e2e.support.OwnFoldersFixture;
+import io.queztl.store.vm.AsideStore;
+import io.queztl.store.vm.VmMetadata;
+import io.queztl.store.vm.VmStore;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/**
+ * Each role does its tasks in the web console, and is offered no others. One browser, one daemon in
+ * a cluster of one, and one guest serve all. It leaves pictures in {@code target}.
+ */
+@Timeout(900)
+@SuppressWarnings("NullAway.Init")
+class WebRolesTest extends OwnFoldersFixture {
+    private static final String MARKUP = "<img src=x onerror=window.ran=1>";
+    private static final List<String> ROLES = List.of("viewer", "operator", "admin");
+
+    /**
+     * For each page: its address, a text that shows that it has loaded, and what it offers a
+     * viewer, an operator in addition, and an admin in addition. Only an admin can change the VM
+     * "tied".
+     */
+    private static final String OFFERS =
+            """
+             | tied | | Create VM, Shell, Start, Stop |
+            vm/web | Published port | JSON, Output, Overview, Snapshots | Add interface, Add volume, Disconnect, Edit, Force stop, Fork, Join a network, Migrate, Pause, Publish ports, Remove, Restart, Shell, Snapshot, Stop, Terminal, Unpublish | Add disk, Back up
+            vm/tied | onerror | JSON, Output, Overview, Snapshots | Start | Add disk, Add folder, Add interface, Add volume, Back up, Delete, Edit, Join a network, Migrate, Publish ports, Remove, Shell, Terminal
+            images | Images | | Pull |
+            volumes | spare | | Create volume, Enlarge | Delete
+            networks | web | | Connect a VM, Create network |
+            snapshots | saved | | Delete, Restore |
+            nodes | set aside | | Migrate | Add node, Drain
+            groups | A group runs | | Create group |
+            """;
+
+    private final Map<String, String> secrets = new HashMap<>();
+    private Api owner;
+    private Browser browser;
+
+    @Test
+    void eachRole_doesItsTasks_andIsOfferedNoOthers() throws Exception {
+        owner = Api.ofWebConsole(own.done("web").strip());
+        Random random = new Random();
+        new Laptop(folder)
+                .done(
+                        "cluster init --name a --address 127.56.%d.%d"
+                                .formatted(random.nextInt(256), random.nextInt(1, 255)));
+        for (String role : ROLES) {
+            secrets.put(role, owner.newToken(role, role));
+        }
+        Path shared = Files.createDirectory(folder.resolve(MARKUP));
+        owner.done(
+                "POST",
+                "/v1/vms",
+                Json.write(
+                        Map.of(
+                                "name",
+                                "tied",
+                                "start",
+                                false,
+                                "volumes",
+                                List.of(shared + ":/books"))));
+        owner.done("POST", "/v1/volumes", Json.write(Map.of("name", "spare")));
+        AsideStore.of(new Laptop(folder).home())
+                .create(
+                        new AsideStore.Origin(VmStore.newId(), "old", 1, Instant.now(), MARKUP),
+                        new VmMetadata(Instant.now(), folder, Restart.NO, false, Map.of()),
+                        "{}",
+                        (_, _) -> {});
+        try (Browser started = Browser.start(folder)) {
+            browser = started;
+            browser.open(owner.address());
+            browser.awaitText("h1", "No token");
+            operatorBuildsAServer();
+            for (String role : ROLES) {
+                checkOffers(role);
+            }
+            assertThat(owner.done("GET", "/v1/audit").findValuesAsString("result"))
+                    .containsOnly("done");
+            adminChangesDevices();
+            adminWatchesATask();
+            operatorTakesItApart();
+            assertThat(browser.value("window.ran ?? null")).isEqualTo("null");
+        }
+    }
+
+    private void visit(String role, String page, String text) throws Exception {
+        browser.value(
+                "(main.replaceChildren(), location.hash = '#%s/%s')"
+                        .formatted(secrets.get(role), page));
+        browser.awaitText("main", text);
+    }
+
+    /** Opens a dialog, fills its fields, which are pairs of name and value, and submits it. */
+    private void submit(String opener, String verb, String... fields) throws Exception {
+        browser.press(opener);
+        browser.await("document.querySelector('dialog[open]') !== null");
+        for (int i = 0; i < fields.length; i += 2) {
+            browser.fill(fields[i], fields[i + 1]);
+        }
+        browser.press(verb);
+        browser.await(
+                "!document.querySelector('dialog') || !!document.querySelector('dialog p.bad')");
+        assertThat(browser.value("document.querySelector('dialog')?.innerText ?? ''")).isEmpty();
+    }
+
+    private void photograph(String name) throws Exception {
+        Files.write(
+                Path.of("target/web-roles-%s.png".formatted(name)),
+                browser.picture());
+    }
+
+    private void awaitFacts(String text, boolean present) throws Exception {
+        browser.await(
+                "document.querySelector('.facts').textContent.includes(%s) === %s || !!document.querySelector('#messages .bad')"
+                        .formatted(Json.write(text), present));
+        assertThat(browser.value("document.querySelector('#messages .bad')?.innerText ?? ''"))
+                .isEmpty();
+    }
+
+    private String exec(String script) throws Exception {
+        return owner.done(
+                        "POST",
+                        "/v1/vms/web/exec",
+                        Json.write(Map.of("command", List.of("sh", "-c", script))))
+                .path("output")
+                .asString();
+    }
+
+    private void operatorBuildsAServer() throws Exception {
+        visit("operator", "volumes", "spare");
+        submit("Create volume", "Create", "name", "data", "kind", "disk", "size", "0.04");
+        visit("operator", "networks", "No networks");
+        submit("Create network", "Create", "name", "back", "subnet", "10.66.0.0/24");
+        visit("operator", "", "tied");
+        submit("Create VM", "Create", "name", "web", "memory", "128M", "nets", "back");
+        browser.awaitText(".xterm-rows", "# ");
+        submit("Snapshot", "Take snapshot", "name", "saved");
+        browser.press("Overview");
+        awaitFacts("back at 10.66.0.", true);
+        submit("Add volume", "Add", "source", "data", "path", "/data");
+        assertThat(exec("cat /proc/mounts")).contains(" /data ");
+        submit("Publish ports", "Publish", "ports", "80");
+        awaitFacts("→ 80", true);
+    }
+
+    private void checkOffers(String role) throws Exception {
+        for (String line : OFFERS.lines().toList()) {
+            String[] cells = line.split("\\|", -1);
+            String page = cells[0].strip();
+            visit(role, page, cells[1].strip());
+            String allowed = String.join(",", List.of(cells).subList(2, 3 + ROLES.indexOf(role)));
+            List<String> offered = new ArrayList<>(shown("main :is(button, .button):not(th *)"));
+            if (page.equals("images") && !role.equals("viewer")) {
+                offered.removeAll(List.of("Run", "Delete")); // of the images that tests share
+            }
+            assertThat(offered)
+                    .as("%s on the page '%s'", role, page)
+                    .hasSameElementsAs(words(allowed));
+        }
+        List<String> pages = shown("nav a");
+        assertThat(pages.contains("Tasks")).isEqualTo(!role.equals("viewer"));
+        for (String page : List.of("Backups", "Tokens", "Audit log")) {
+            assertThat(pages.contains(page)).isEqualTo(role.equals("admin"));
+        }
+    }
+
+    private List<String> shown(String selector) throws Exception {
+        return words(
+                browser.value(
+                        "[...document.querySelectorAll('%s')].filter(e => e.checkVisibility()).map(e => e.textContent)"
+                                .formatted(selector)));
+    }
+
+    private static List<String> words(String text) {
+        return text.replace(',', '\n')
+                .lines()
+                .map(String::strip)
+                .filter(word -> !word.isEmpty())
+                .toList();
+    }
+
+    private void adminChangesDevices() throws Exception {
+        Path disk = Files.write(folder.resolve("extra.raw"), new byte[1 << 20]);
+        visit("admin", "vm/web", "Published port");
+        submit("Add disk", "Add", "disk", disk + ",format=raw");
+        awaitFacts("extra.raw", true);
+        assertThat(exec("cat /sys/block/*/serial")).contains("extra.raw");
+        submit("Remove", "Remove"); // the last device
+        awaitFacts("extra.raw", false);
+
+        visit("admin", "vm/tied", "onerror");
+        submit("Add folder", "Add", "source", folder.resolve(MARKUP).toString(), "path", "/again");
+        awaitFacts("/again", true);
+        photograph("devices");
+        submit("Publish ports", "Publish", "ports", "53/udp");
+        awaitFacts("53/udp", true);
+        submit("Unpublish", "Unpublish");
+        awaitFacts("53/udp", false);
+        submit("Add interface", "Add", "net", "back");
+        awaitFacts("Networkback", true);
+    }
+
+    /** The registry never answers, so its pull lasts. */
+    private void adminWatchesATask() throws Exception {
+        try (ServerSocket registry = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            owner.done(
+                    "POST",
+                    "/v1/images",
+                    Json.write(
+                            Map.of(
+                                    "image",
+                                    "127.0.0.1:%d/slow".formatted(registry.getLocalPort()))));
+            visit("admin", "tasks", "pull");
+            assertThat(shown("tbody tr:has(progress) .state")).containsExactly("running");
+            photograph("tasks");
+        }
+        visit("operator", "tasks", "snapshot");
+        assertThat(shown("tbody .name > *")).containsExactly("snapshot", "web", "create", "web");
+    }
+
+    private void operatorTakesItApart() throws Exception {
+        visit("operator", "vm/web", "Published port");
+        submit("Unpublish", "Unpublish");
+        awaitFacts("→ 80", false);
+        submit("Remove", "Remove");
+        awaitFacts("/data", false);
+        assertThat(exec("cat /proc/mounts")).doesNotContain(" /data ");
+        submit("Edit", "Save", "ha", "on");
+        awaitFacts("Failoveron", true);
+    }
+}
