@@ -3,6 +3,7 @@ package io.queztl.base.files;
 import io.queztl.linux.AccessRules;
 import io.queztl.linux.DurableFiles;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryStream;
@@ -15,10 +16,12 @@ import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -37,15 +40,21 @@ public final class WorkFolder {
      * The locks of this process. A record lock is released when its process closes any descriptor
      * of the file, so these files are never opened a second time.
      */
-    private static final Map<Path, FileChannel> HELD = new HashMap<>();
+    private static final Map<Path, FileChannel> HELD = new ConcurrentHashMap<>();
+
+    /**
+     * The real paths of the folders whose guard a thread holds or waits for. Each folder has its
+     * own turn, so that a file system that hangs blocks no other.
+     */
+    private static final Set<Path> BUSY = new HashSet<>(); // guarded by itself
 
     private WorkFolder() {}
 
     /** Creates an empty folder, named {@code prefix} plus a random suffix, for this process. */
-    public static synchronized Path make(Path where, String prefix) throws IOException {
+    public static Path make(Path where, String prefix) throws IOException {
         Path parent = where.toAbsolutePath().normalize();
-        try (FileChannel guard = guard(parent)) {
-            sweep(guard, parent, prefix);
+        try (Guard _ = new Guard(parent)) {
+            sweep(parent, prefix);
             Path folder = Files.createTempDirectory(parent, prefix);
             FileChannel channel = lock(lockOf(folder));
             if (channel != null) {
@@ -78,7 +87,7 @@ public final class WorkFolder {
     }
 
     /** Lets this process go on using its folders once it is confined. */
-    public static synchronized void allowHeld(AccessRules rules) {
+    public static void allowHeld(AccessRules rules) {
         for (Path folder : HELD.keySet()) {
             rules.allowName(AccessRules.NEW | AccessRules.OWN, folder, "")
                     .allowName(AccessRules.DELETE, folder, LOCK);
@@ -93,24 +102,24 @@ public final class WorkFolder {
     }
 
     /** Deletes the folders of processes that have exited. */
-    public static synchronized void clean(Path where, String prefix) throws IOException {
+    public static void clean(Path where, String prefix) throws IOException {
         Path parent = where.toAbsolutePath().normalize();
         if (!Files.isDirectory(parent)) {
             return;
         }
-        try (FileChannel guard = guard(parent)) {
-            sweep(guard, parent, prefix);
+        try (Guard _ = new Guard(parent)) {
+            sweep(parent, prefix);
         }
     }
 
     /** Returns the folders of processes that have exited. */
-    public static synchronized List<Path> abandoned(Path where, String prefix) throws IOException {
+    public static List<Path> abandoned(Path where, String prefix) throws IOException {
         Path parent = where.toAbsolutePath().normalize();
         List<Path> found = new ArrayList<>();
         if (!Files.isDirectory(parent)) {
             return found;
         }
-        try (FileChannel _ = guard(parent);
+        try (Guard _ = new Guard(parent);
                 DirectoryStream<Path> folders = Files.newDirectoryStream(parent, prefix + "*")) {
             for (Path folder : folders) {
                 if (!HELD.containsKey(folder) && Files.exists(lockOf(folder))) {
@@ -125,22 +134,50 @@ public final class WorkFolder {
         return found;
     }
 
-    /**
-     * Returns a lock that keeps other processes from creating or deleting folders in {@code
-     * parent}.
-     */
-    private static FileChannel guard(Path parent) throws IOException {
-        FileChannel channel =
-                FileChannel.open(
-                        parent.resolve(LOCK), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
-        boolean done = false;
-        try {
-            channel.lock();
-            done = true;
-            return channel;
-        } finally {
-            if (!done) {
-                channel.close();
+    /** Keeps other threads and processes from creating or deleting folders in a folder. */
+    private static final class Guard implements AutoCloseable {
+        private final Path parent;
+        private @Nullable FileChannel channel;
+
+        Guard(Path folder) throws IOException {
+            parent = folder.toRealPath();
+            synchronized (BUSY) {
+                try {
+                    while (!BUSY.add(parent)) {
+                        BUSY.wait();
+                    }
+                } catch (InterruptedException e) {
+                    Thread.currentThread().interrupt();
+                    throw new InterruptedIOException("interrupted while waiting for " + folder);
+                }
+            }
+            boolean done = false;
+            try {
+                channel =
+                        FileChannel.open(
+                                folder.resolve(LOCK),
+                                StandardOpenOption.CREATE,
+                                StandardOpenOption.WRITE);
+                channel.lock();
+                done = true;
+            } finally {
+                if (!done) {
+                    close();
+                }
+            }
+        }
+
+        @Override
+        public void close() throws IOException {
+            try {
+                if (channel != null) {
+                    channel.close();
+                }
+            } finally {
+                synchronized (BUSY) {
+                    BUSY.remove(parent);
+                    BUSY.notifyAll();
+                }
             }
         }
     }
@@ -164,10 +201,8 @@ public final class WorkFolder {
         return null;
     }
 
-    private static void sweep(FileChannel guard, Path parent, String prefix) throws IOException {
-        if (!guard.isOpen()) {
-            throw new IllegalStateException("the folder is not locked");
-        }
+    /** The caller has the {@link Guard}. */
+    private static void sweep(Path parent, String prefix) throws IOException {
         List<Path> all;
         try (var files = Files.list(parent)) {
             all = files.filter(f -> f.getFileName().toString().startsWith(prefix)).toList();
@@ -205,8 +240,8 @@ public final class WorkFolder {
     }
 
     /** Releases the lock of a folder that was deleted or moved. */
-    static synchronized void ended(Path folder) {
-        FileChannel channel = HELD.remove(folder);
+    static void ended(Path folder) {
+        FileChannel channel = HELD.get(folder);
         if (channel == null) {
             return;
         }
@@ -215,5 +250,6 @@ public final class WorkFolder {
         } catch (IOException e) {
             // The next sweep deletes it.
         }
+        HELD.remove(folder); // only now may a sweep open the file
     }
 }
