@@ -91,6 +91,9 @@ final class LocalNetworks implements NetworkService {
 
     @Override
     public List<NetworkInfo> unused() {
+        if (UnreadableVms.exist(vms.store(), home, "network")) {
+            return List.of();
+        }
         Set<String> referenced = referenced();
         return list().stream()
                 .filter(each -> !each.spansCluster())

@@ -104,6 +104,9 @@ final class LocalVolumes implements VolumeService {
 
     @Override
     public List<VolumeInfo> unused() {
+        if (UnreadableVms.exist(vms, home, "volume")) {
+            return List.of();
+        }
         return list().stream()
                 .filter(volume ->
                         volume.damage() == null
@@ -233,7 +236,7 @@ final class LocalVolumes implements VolumeService {
         try {
             text = Files.readString(vm.description(), StandardCharsets.ISO_8859_1);
         } catch (IOException e) {
-            return false; // deleted meanwhile, or damaged so that it can never start
+            return false; // deleted meanwhile; or damaged, and then only a named volume is deleted
         }
         if (!text.contains(volume)) {
             return false;

@@ -8,6 +8,7 @@ import io.queztl.api.resource.NetworkService;
 import io.queztl.api.spec.Restart;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
+import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmMetadata;
@@ -17,6 +18,7 @@ import io.queztl.vmm.config.EndpointSettings;
 import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -56,6 +58,31 @@ class LocalNetworksTest {
                 .map(card -> String.valueOf(card.mac()))
                 .containsExactly("null", "02:00:00:00:00:07", "null");
         assertThat(stored.networks()).containsExactly(in("a"), in("b"), tuned);
+    }
+
+    @Test
+    void vmsThatCannotBeRead_leaveNoNetworkOrVolumeUnused() throws IOException {
+        Home own =
+                new Home(
+                        Map.of(
+                                "XDG_DATA_HOME",
+                                home.toString(),
+                                "XDG_RUNTIME_DIR",
+                                home.toString()));
+        LocalNode node = new LocalNode(own);
+        StoredVm vm = node.store().create(VmMetadata.now(Restart.NO), SPEC);
+        node.networks().create(NetworkRequest.named("a"));
+        node.volumes().create("data", Map.of());
+        assertThat(node.volumes().unused()).hasSize(1);
+
+        Files.writeString(vm.description(), "");
+        assertThat(node.volumes().unused()).isEmpty();
+        assertThat(node.networks().unused()).isEmpty();
+
+        Path vms = DataFolder.of(own).resolve("vms");
+        Files.move(vms, home.resolve("storage"));
+        Files.createSymbolicLink(vms, home.resolve("unmounted"));
+        assertThatThrownBy(node.volumes()::unused).hasMessageContaining("cannot list the VMs");
     }
 
     @Test

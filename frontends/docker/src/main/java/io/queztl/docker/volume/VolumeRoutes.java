@@ -161,11 +161,8 @@ public final class VolumeRoutes {
         boolean all = filters.values("all").stream().anyMatch(word -> word.matches("true|1"));
         List<String> done = new ArrayList<>();
         long reclaimed = 0;
-        for (VolumeInfo each : volumes.service().list()) {
-            if ((all || Volumes.isAnonymous(each))
-                    && filters.labels(each.labels())
-                    && each.damage() == null
-                    && volumes.users(each).isEmpty()) {
+        for (VolumeInfo each : volumes.service().unused()) {
+            if ((all || Volumes.isAnonymous(each)) && filters.labels(each.labels())) {
                 long bytes = FileSizes.of(each.folder());
                 if (volumes.tryRemove(each)) {
                     done.add(each.name());

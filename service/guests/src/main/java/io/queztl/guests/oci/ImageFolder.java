@@ -191,10 +191,13 @@ final class ImageFolder {
      */
     void sweep() throws IOException {
         Set<Path> used = new HashSet<>();
-        boolean known = true;
-        for (Name name : names()) {
-            used.add(home(name.digest));
-            known &= !name.isDamaged();
+        boolean known = Files.isDirectory(root.resolve("names"));
+        for (Path file : entries(root.resolve("names"))) {
+            if (file.toString().endsWith(SUFFIX)) {
+                Name name = read(file); // a listed file that seems missing is unreadable, too
+                known &= name != null && !name.isDamaged();
+                used.add(home(name == null ? "" : name.digest));
+            }
         }
         for (Path file : entries(root)) {
             String name = String.valueOf(file.getFileName());

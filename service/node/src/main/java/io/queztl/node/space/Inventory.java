@@ -180,6 +180,9 @@ public final class Inventory {
     }
 
     private void addVms(Needs found) throws IOException {
+        if (!pruned.isEmpty()) {
+            local.store().requireListable();
+        }
         Map<String, VmInfo> others = new HashMap<>();
         for (VmInfo vm : vms()) {
             if (vm.id() == null) {

@@ -15,6 +15,7 @@ import io.queztl.images.disk.UnlockedImage;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -135,7 +136,10 @@ final class Needs {
                 addFile(reason, file);
             }
         } catch (IOException | InvalidPathException e) {
-            // A VM cannot use a chain beyond its missing or damaged file.
+            // A VM cannot use a chain beyond a missing file, but an unreadable one may recover.
+            if (!Files.notExists(file)) {
+                anyFile = "perhaps " + reason;
+            }
         }
     }
 

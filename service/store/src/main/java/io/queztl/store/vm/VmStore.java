@@ -14,6 +14,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
+import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -372,6 +373,16 @@ public final class VmStore {
             }
         }
         return all;
+    }
+
+    /**
+     * Throws a {@link CommandException} if the store seems empty only because its folder cannot be
+     * reached, as behind a link to storage that is not mounted.
+     */
+    public void requireListable() {
+        if (!Files.isDirectory(root) && !Files.notExists(root, LinkOption.NOFOLLOW_LINKS)) {
+            throw failed("cannot list the VMs", new NotDirectoryException(root.toString()));
+        }
     }
 
     private List<Path> entries(Path folder) {
