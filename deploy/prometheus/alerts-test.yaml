@@ -69,6 +69,24 @@ tests:
               summary: "db has missed its scheduled backups."
   - interval: 1m
     input_series:
+      - series: queztl_backup_newest_age_seconds{vm="forgotten"}
+        values: 700000+60x420
+      - series: queztl_backup_newest_age_seconds{vm="by-hand"}
+        values: 0+60x420
+      - series: queztl_backup_newest_age_seconds{vm="monthly"}
+        values: 700000+60x420
+      - series: queztl_backup_interval_seconds{vm="monthly"}
+        values: 2592000+0x420
+    alert_rule_test:
+      - {eval_time: 5h, alertname: QueztlBackupMissing}
+      - eval_time: 7h
+        alertname: QueztlBackupMissing
+        exp_alerts:
+          - exp_labels: {severity: warning, vm: forgotten}
+            exp_annotations:
+              summary: "forgotten has no schedule and no recent backup; add one, or label it queztl.backup=off."
+  - interval: 1m
+    input_series:
       - series: queztl_data_disk_free_bytes{instance="a"}
         values: 11+0x60 9+0x60
       - series: queztl_data_disk_bytes{instance="a"}

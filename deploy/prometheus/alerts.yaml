@@ -32,6 +32,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.vm }} has missed its scheduled backups."
+      - alert: QueztlBackupMissing
+        expr: min by (vm) (queztl_backup_newest_age_seconds) > 7 * 86400 unless on (vm) queztl_backup_interval_seconds
+        for: 6h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.vm }} has no schedule and no recent backup; add one, or label it queztl.backup=off."
       - alert: QueztlDiskFull
         expr: queztl_data_disk_free_bytes / queztl_data_disk_bytes < 0.1
         for: 5m

@@ -1,18 +1,25 @@
 package io.queztl.daemon;
 
 import io.queztl.api.access.Role;
+import io.queztl.api.backup.BackupInfo;
+import io.queztl.api.backup.BackupPath;
 import io.queztl.api.backup.BackupPlace;
-import io.queztl.api.backup.BackupSchedule;
+import io.queztl.api.backup.BackupService;
+import io.queztl.api.backup.RestoreRequest;
 import io.queztl.api.backup.Retention;
+import io.queztl.api.backup.RetentionChange;
+import io.queztl.api.backup.VmSelection;
+import io.queztl.api.control.VmStream;
 import io.queztl.api.rpc.RpcJson;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.JsonObject;
 import io.queztl.base.json.RecordJson;
 import java.io.IOException;
+import java.io.OutputStream;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
 /** {@code /v1/backups}, and the routes that back a VM or the cluster up. */
@@ -34,25 +41,39 @@ final class BackupRoutes {
         router.add(Role.ADMIN, "POST", "/v1/backups/prune", all::prune);
         router.add(Role.ADMIN, "DELETE", "/v1/backups/{backup}", all::remove);
         router.add(Role.ADMIN, "POST", "/v1/backups/{backup}/restore", all::restore);
-        router.add(Role.VIEWER, "GET", "/v1/backup-schedules", all::schedules);
-        router.add(Role.ADMIN, "PUT", "/v1/vms/{vm}/backup-schedule", all::schedule);
-        router.add(Role.ADMIN, "DELETE", "/v1/vms/{vm}/backup-schedule", all::unschedule);
+        router.add(Role.ADMIN, "POST", "/v1/backups", all::createAll);
+        router.add(Role.ADMIN, "POST", "/v1/backups/init", all::init);
+        router.add(Role.ADMIN, "POST", "/v1/backups/restore", all::restoreAll);
+        router.add(Role.ADMIN, "POST", "/v1/backups/{backup}/restore-volume", all::restoreVolume);
+        router.add(Role.ADMIN, "GET", "/v1/backups/{backup}/files", all::files);
+        router.add(Role.ADMIN, "GET", "/v1/backups/{backup}/archive", all::extract);
+        router.add(Role.ADMIN, "PUT", "/v1/backups/{backup}/protection", all::protect);
+        router.add(Role.ADMIN, "DELETE", "/v1/backups/{backup}/protection", all::unprotect);
+        BackupScheduleRoutes.addTo(router, home);
     }
 
     /** restic gets its password from the daemon's environment. */
-    private static BackupPlace place(@Nullable String location) {
+    static BackupPlace place(@Nullable String location) {
         return new BackupPlace(Objects.requireNonNullElse(location, ""), Map.of());
     }
 
-    private static Retention retention(@Nullable Object given) {
+    static VmSelection selection(JsonObject body) {
+        return new VmSelection(
+                body.texts("vms"), body.texts("labels"), body.flag("all"), body.flag("cluster"));
+    }
+
+    private static @Nullable Integer count(JsonObject keep, String name) {
+        return keep.get(name) == null ? null : (int) keep.number(name, 0, Integer.MAX_VALUE, 0);
+    }
+
+    static RetentionChange retention(@Nullable Object given) {
         JsonObject keep = JsonObject.tracked(given);
-        ToIntFunction<String> count = name -> (int) keep.number(name, 0, Integer.MAX_VALUE, 0);
-        Retention retention =
-                new Retention(
-                        count.applyAsInt("last"),
-                        count.applyAsInt("daily"),
-                        count.applyAsInt("weekly"),
-                        count.applyAsInt("monthly"));
+        RetentionChange retention =
+                new RetentionChange(
+                        count(keep, "last"),
+                        count(keep, "daily"),
+                        count(keep, "weekly"),
+                        count(keep, "monthly"));
         keep.finish();
         return retention;
     }
@@ -107,7 +128,7 @@ final class BackupRoutes {
         JsonObject body = exchange.requiredBody();
         BackupPlace place = place(body.requiredText("place"));
         String vm = body.textOrNull("vm");
-        Retention keep = retention(body.get("keep"));
+        Retention keep = retention(body.get("keep")).over(null);
         boolean dryRun = body.flag("dryRun");
         body.finish();
         tasks.start(
@@ -152,22 +173,117 @@ final class BackupRoutes {
                                 : null);
     }
 
-    private void schedules(Exchange exchange) throws IOException, InterruptedException {
-        exchange.json(200, array(exchange.node().backups().schedules(true)));
-    }
-
-    private void schedule(Exchange exchange) throws Problem, IOException, InterruptedException {
+    private void createAll(Exchange exchange) throws Problem, IOException, InterruptedException {
         JsonObject body = exchange.requiredBody();
         BackupPlace place = place(body.requiredText("place"));
-        Retention keep = body.get("keep") == null ? null : retention(body.get("keep"));
-        BackupSchedule schedule = new BackupSchedule(place, body.number("everySeconds"), keep);
+        VmSelection selection = selection(body);
+        boolean full = body.flag("full");
         body.finish();
-        exchange.node().backups().schedule(exchange.path("vm"), schedule);
+        tasks.start(
+                exchange,
+                "backup",
+                null,
+                progress -> {
+                    List<BackupInfo> taken = new ArrayList<>();
+                    exchange.node()
+                            .backups()
+                            .createAll(selection, place, full, taken::add, progress);
+                    return Map.of("backups", array(taken));
+                });
+    }
+
+    private void init(Exchange exchange) throws Problem, IOException, InterruptedException {
+        JsonObject body = exchange.requiredBody();
+        BackupPlace place = place(body.requiredText("place"));
+        body.finish();
+        exchange.node().backups().init(place);
         exchange.noContent();
     }
 
-    private void unschedule(Exchange exchange) throws IOException, InterruptedException {
-        exchange.node().backups().schedule(exchange.path("vm"), null);
+    private void restoreAll(Exchange exchange) throws Problem, IOException, InterruptedException {
+        JsonObject body = exchange.requiredBody();
+        BackupPlace place = place(body.requiredText("place"));
+        RestoreRequest request =
+                new RestoreRequest(
+                        body.texts("backups"),
+                        body.texts("labels"),
+                        body.flag("all"),
+                        RestoreRequest.time(body.textOrNull("before")),
+                        body.textOrNull("name"),
+                        body.textOrNull("suffix"),
+                        body.flag("useVolumes"),
+                        body.flag("start"));
+        body.finish();
+        tasks.start(
+                exchange,
+                "restore backups",
+                null,
+                progress ->
+                        Map.of(
+                                "vms",
+                                exchange.node().backups().restoreAll(request, place, progress)));
+    }
+
+    private void restoreVolume(Exchange exchange)
+            throws Problem, IOException, InterruptedException {
+        String backup = exchange.path("backup");
+        JsonObject body = exchange.requiredBody();
+        BackupPlace place = place(body.requiredText("place"));
+        String volume = body.requiredText("volume");
+        String name = body.textOrNull("name");
+        body.finish();
+        BackupService backups = exchange.node().backups();
+        tasks.start(
+                exchange,
+                "restore volume",
+                null,
+                progress ->
+                        Map.of(
+                                "volume",
+                                backups.restoreVolume(backup, place, volume, name, progress)));
+    }
+
+    private static BackupPath path(Exchange exchange) {
+        return new BackupPath(
+                exchange.path("backup"),
+                exchange.query("source"),
+                Objects.requireNonNullElse(exchange.query("path"), "/"));
+    }
+
+    private void files(Exchange exchange) throws Problem, IOException, InterruptedException {
+        BackupPlace place = place(exchange.query("place"));
+        boolean recursive = exchange.flag("recursive");
+        exchange.json(
+                200, array(exchange.node().backups().files(path(exchange), place, recursive)));
+    }
+
+    /** A failure after the first byte breaks the connection, so no part passes for the whole. */
+    private void extract(Exchange exchange) throws IOException, InterruptedException {
+        BackupPlace place = place(exchange.query("place"));
+        try (VmStream archive = exchange.node().backups().extract(path(exchange), place)) {
+            OutputStream out = exchange.stream("application/x-tar");
+            try {
+                archive.copyTo(out, OutputStream.nullOutputStream(), () -> true);
+            } catch (IOException e) {
+                exchange.callback().failed(e);
+                return;
+            }
+            out.close();
+            exchange.callback().succeeded();
+        }
+    }
+
+    private void protect(Exchange exchange) throws IOException, InterruptedException {
+        exchange.node()
+                .backups()
+                .protect(List.of(exchange.path("backup")), place(exchange.query("place")));
+        exchange.noContent();
+    }
+
+    private void unprotect(Exchange exchange) throws IOException, InterruptedException {
+        exchange.node()
+                .backups()
+                .unprotect(List.of(exchange.path("backup")), place(exchange.query("place")));
         exchange.noContent();
     }
 }

@@ -70,7 +70,7 @@ final class Metrics {
         }
         families.states(states);
         List<MetricSnapshot> all = new ArrayList<>(families.snapshots().stream().toList());
-        all.addAll(StorageMetrics.of(home));
+        all.addAll(StorageMetrics.of(home, node.backups().schedules(true)));
         ClusterStatus cluster = node.cluster().status();
         if (cluster != null) {
             all.addAll(ClusterMetrics.of(cluster, part));

@@ -36,7 +36,7 @@ final class Permissions {
     /** Further calls that change nothing. */
     private static final Set<String> READING =
             words(
-                    "access.tokens access.audit backup.list backup.verify control.display appliance.log");
+                    "access.tokens access.audit backup.list backup.verify backup.files control.display appliance.log");
 
     /**
      * An operator's, with any arguments. Not deleting or renaming a volume: a folder, in which a

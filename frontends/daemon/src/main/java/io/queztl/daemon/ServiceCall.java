@@ -8,8 +8,12 @@ import io.queztl.api.VmInfo;
 import io.queztl.api.VmUpdate;
 import io.queztl.api.access.Role;
 import io.queztl.api.backup.BackupInfo;
+import io.queztl.api.backup.BackupPath;
 import io.queztl.api.backup.BackupPlace;
 import io.queztl.api.backup.BackupSchedule;
+import io.queztl.api.backup.RestoreRequest;
+import io.queztl.api.backup.ScheduleRequest;
+import io.queztl.api.backup.VmSelection;
 import io.queztl.api.cluster.GroupPolicy;
 import io.queztl.api.control.Operation;
 import io.queztl.api.resource.NetworkRequest;
@@ -98,6 +102,8 @@ record ServiceCall(String action, List<@Nullable Object> arguments) {
             case BackupSchedule schedule -> schedule.place().toString();
             case VmUpdate change -> AuditText.changes(change);
             case GroupPolicy.Patch change -> AuditText.changes(change);
+            case ScheduleRequest _, RestoreRequest _, VmSelection _, BackupPath _ ->
+                    String.valueOf(argument);
             case Map<?, ?> labels when !labels.isEmpty() && areNames(labels.values()) ->
                     labels.toString();
             case List<?> names when !names.isEmpty() && areNames(names) -> names.toString();

@@ -6,9 +6,11 @@ import io.queztl.api.VmEvent;
 import io.queztl.api.VmInfo;
 import io.queztl.api.access.AuditEntry;
 import io.queztl.api.access.TokenInfo;
+import io.queztl.api.backup.BackupFile;
 import io.queztl.api.backup.BackupInfo;
 import io.queztl.api.backup.Retention;
 import io.queztl.api.backup.ScheduleInfo;
+import io.queztl.api.backup.VmSelection;
 import io.queztl.api.cluster.DrainResult;
 import io.queztl.api.cluster.GroupEvent;
 import io.queztl.api.cluster.GroupInfo;
@@ -67,6 +69,8 @@ class ContractTest {
                 Arguments.of("AuditEntry", AuditEntry.class),
                 Arguments.of("Backup", BackupInfo.class),
                 Arguments.of("BackupSchedule", ScheduleInfo.class),
+                Arguments.of("BackupFile", BackupFile.class),
+                Arguments.of("BackupSelection", VmSelection.class),
                 Arguments.of("Retention", Retention.class),
                 Arguments.of("Display", Operation.DisplayState.class),
                 Arguments.of("Load", LoadHistory.Point.class),

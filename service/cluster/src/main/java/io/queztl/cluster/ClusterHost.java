@@ -10,6 +10,7 @@ import io.queztl.api.cluster.Invitations;
 import io.queztl.api.cluster.MigrationService;
 import io.queztl.api.rpc.RpcServer;
 import io.queztl.base.process.NodeLog;
+import io.queztl.cluster.backup.BackupPeer;
 import io.queztl.cluster.backup.Backups;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.ClusterPart;
@@ -17,11 +18,13 @@ import io.queztl.cluster.member.MemberService;
 import io.queztl.cluster.peer.LocalListener;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.node.LocalNode;
+import io.queztl.store.backup.Storages;
 import io.queztl.store.cluster.MemberFile;
 import java.io.IOException;
 import java.lang.invoke.MethodHandles;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -62,10 +65,19 @@ public final class ClusterHost implements AutoCloseable {
                                 Node.class.getClassLoader(),
                                 new Class<?>[] {Node.class},
                                 (_, method, arguments) -> call(method, arguments));
-        backups = new Backups(local, node, () -> parts().membership(), log);
+        InstantSource clock = InstantSource.system();
+        backups =
+                new Backups(
+                        local,
+                        node,
+                        () -> parts().membership(),
+                        Storages.of(local.home(), clock),
+                        clock,
+                        log);
     }
 
     private List<ClusterPart> build(Cluster cluster) {
+        cluster.peerServer().add(BackupPeer.class, backups.peer());
         Parts parts = Parts.of(cluster);
         joined = parts;
         List<ClusterPart> all = new ArrayList<>(parts.all());

@@ -2,7 +2,8 @@ package io.queztl.cli.backup;
 
 import io.queztl.api.backup.BackupInfo;
 import io.queztl.api.backup.BackupPlace;
-import io.queztl.api.backup.Retention;
+import io.queztl.api.backup.RetentionChange;
+import io.queztl.api.backup.VmSelection;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
@@ -13,6 +14,7 @@ import io.queztl.cli.common.Table;
 import io.queztl.runner.ExitStatus;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -36,12 +38,17 @@ public final class BackupCommands extends CommandGroup {
     public static CommandLine line(Home home, HostIo io) {
         return new CommandLine(new BackupCommands())
                 .addSubcommand(new Create(home, io))
-                .addSubcommand(new Restore(home, io))
+                .addSubcommand(new RestoreCommand(home, io))
+                .addSubcommand(new FileCommand.ListFiles(home, io))
+                .addSubcommand(new FileCommand.Extract(home, io))
                 .addSubcommand(new Ls(home, io))
                 .addSubcommand(new Verify(home, io))
                 .addSubcommand(new Prune(home, io))
                 .addSubcommand(new Rm(home, io))
-                .addSubcommand(new ScheduleCommand(home, io));
+                .addSubcommand(new Protect(home, io))
+                .addSubcommand(new Unprotect(home, io))
+                .addSubcommand(new ScheduleCommand(home, io))
+                .addSubcommand(new Init(home, io));
     }
 
     /** A command on the backups that a place has. */
@@ -60,11 +67,13 @@ public final class BackupCommands extends CommandGroup {
 
     @Command(
             name = "create",
-            description = "Backs a running or stopped VM up, and prints the backup's name.",
+            description = "Backs running or stopped VMs up, and prints the backups' names.",
             mixinStandardHelpOptions = true)
     static final class Create extends BackupCommand {
-        @Parameters(arity = "0..1", paramLabel = "VM", description = "a persistent VM")
-        private @Nullable String vm;
+        @Parameters(paramLabel = "VM", description = "persistent VMs")
+        private List<String> vms = new ArrayList<>();
+
+        @Mixin private LabelOptions choice = new LabelOptions();
 
         @Option(names = "--to", required = true, paramLabel = "PLACE", description = PLACE)
         private String to = "";
@@ -74,8 +83,7 @@ public final class BackupCommands extends CommandGroup {
 
         @Option(
                 names = "--cluster",
-                description =
-                        "instead of a VM: the cluster's settings, node labels, networks, groups and tokens")
+                description = "the cluster's settings, node labels, networks, groups and tokens")
         private boolean cluster;
 
         Create(Home home, HostIo io) {
@@ -84,43 +92,36 @@ public final class BackupCommands extends CommandGroup {
 
         @Override
         public Integer call() throws InterruptedException {
-            if (cluster == (vm != null)) {
-                throw CommandException.usage(
-                        "expected either a VM or --cluster; see 'queztl backup create --help'.");
-            }
+            VmSelection selection = choice.with(vms, cluster);
             BackupPlace place = BackupPlace.parse(to, home);
-            BackupInfo backup =
-                    vm == null
-                            ? backups().createOfCluster(place)
-                            : backups().create(vm, place, full, io.err()::println);
-            io.lines().println(backup.name());
+            Consumer<BackupInfo> print = backup -> io.lines().println(backup.name());
+            // A node of an earlier version knows the first two calls.
+            if (choice.isEmpty() && vms.isEmpty()) {
+                print.accept(backups().createOfCluster(place));
+            } else if (choice.isEmpty() && vms.size() == 1 && !cluster) {
+                print.accept(backups().create(vms.getFirst(), place, full, io.err()::println));
+            } else {
+                backups().createAll(selection, place, full, print, io.err()::println);
+            }
             return ExitStatus.OK;
         }
     }
 
     @Command(
-            name = "restore",
-            description = {
-                "Creates a stopped VM on this node from a backup, and prints its name.",
-                "The backup of a cluster is applied to this node's cluster."
-            },
+            name = "init",
+            description = "Creates a place on this node, also one that has been used before.",
             mixinStandardHelpOptions = true)
-    static final class Restore extends OnPlace {
-        @Parameters(paramLabel = "BACKUP", description = "as 'queztl backup ls' lists it")
-        private String backup = "";
+    static final class Init extends BackupCommand {
+        @Parameters(paramLabel = "PLACE", description = PLACE)
+        private String place = "";
 
-        @Option(names = "--name", paramLabel = "NAME", description = "another name for the VM")
-        private @Nullable String name;
-
-        Restore(Home home, HostIo io) {
+        Init(Home home, HostIo io) {
             super(home, io);
         }
 
         @Override
         public Integer call() throws InterruptedException {
-            if (backups().restore(backup, place(), name, io.err()::println) instanceof String vm) {
-                io.lines().println(vm);
-            }
+            backups().init(BackupPlace.parse(place, home));
             return ExitStatus.OK;
         }
     }
@@ -159,7 +160,8 @@ public final class BackupCommands extends CommandGroup {
                             inSeconds(each.taken()),
                             Table.size(each.bytes()),
                             Table.size(each.addedBytes()),
-                            each.damaged() == null ? each.state() : "damaged: " + each.damaged());
+                            (each.damaged() == null ? each.state() : "damaged: " + each.damaged())
+                                    + (each.protectedByUser() ? ", protected" : ""));
                 }
                 table.print(io.lines());
             }
@@ -217,13 +219,32 @@ public final class BackupCommands extends CommandGroup {
 
         @Override
         public Integer call() throws InterruptedException {
-            if (!(keep.retention() instanceof Retention retention)) {
+            if (!(keep.given() instanceof RetentionChange given)) {
                 throw CommandException.usage(
                         "no backups to keep are given; add an option such as --keep-last 7.");
             }
             backups()
-                    .prune(vm, place(), retention, dryRun, io.err()::println)
+                    .prune(vm, place(), given.over(null), dryRun, io.err()::println)
                     .forEach(io.lines()::println);
+            return ExitStatus.OK;
+        }
+    }
+
+    /** A command on backups that are named. */
+    abstract static class OnBackups extends OnPlace {
+        @Parameters(arity = "1..*", paramLabel = "BACKUP", description = "the backups")
+        private List<String> names = new ArrayList<>();
+
+        OnBackups(Home home, HostIo io) {
+            super(home, io);
+        }
+
+        abstract void apply(List<String> given) throws InterruptedException;
+
+        @Override
+        public final Integer call() throws InterruptedException {
+            apply(names);
+            names.forEach(io.lines()::println);
             return ExitStatus.OK;
         }
     }
@@ -232,19 +253,44 @@ public final class BackupCommands extends CommandGroup {
             name = "rm",
             description = "Deletes backups; all others stay complete.",
             mixinStandardHelpOptions = true)
-    static final class Rm extends OnPlace {
-        @Parameters(arity = "1..*", paramLabel = "BACKUP", description = "the backups")
-        private List<String> names = new ArrayList<>();
-
+    static final class Rm extends OnBackups {
         Rm(Home home, HostIo io) {
             super(home, io);
         }
 
         @Override
-        public Integer call() throws InterruptedException {
-            backups().remove(names, place(), io.err()::println);
-            names.forEach(io.lines()::println);
-            return ExitStatus.OK;
+        void apply(List<String> given) throws InterruptedException {
+            backups().remove(given, place(), io.err()::println);
+        }
+    }
+
+    @Command(
+            name = "protect",
+            description = "Keeps retentions and 'rm' from deleting backups.",
+            mixinStandardHelpOptions = true)
+    static final class Protect extends OnBackups {
+        Protect(Home home, HostIo io) {
+            super(home, io);
+        }
+
+        @Override
+        void apply(List<String> given) throws InterruptedException {
+            backups().protect(given, place());
+        }
+    }
+
+    @Command(
+            name = "unprotect",
+            description = "Lets backups be deleted again.",
+            mixinStandardHelpOptions = true)
+    static final class Unprotect extends OnBackups {
+        Unprotect(Home home, HostIo io) {
+            super(home, io);
+        }
+
+        @Override
+        void apply(List<String> given) throws InterruptedException {
+            backups().unprotect(given, place());
         }
     }
 }

@@ -1,6 +1,6 @@
 package io.queztl.cli.backup;
 
-import io.queztl.api.backup.Retention;
+import io.queztl.api.backup.RetentionChange;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
@@ -28,13 +28,9 @@ final class RetentionOptions {
     private @Nullable Integer monthly;
 
     /** Returns null if none is given. */
-    @Nullable Retention retention() {
+    @Nullable RetentionChange given() {
         return last == null && daily == null && weekly == null && monthly == null
                 ? null
-                : new Retention(count(last), count(daily), count(weekly), count(monthly));
-    }
-
-    private static int count(@Nullable Integer given) {
-        return given == null ? 0 : given;
+                : new RetentionChange(last, daily, weekly, monthly);
     }
 }

@@ -1,8 +1,9 @@
 package io.queztl.cli.backup;
 
 import io.queztl.api.backup.BackupPlace;
-import io.queztl.api.backup.BackupSchedule;
+import io.queztl.api.backup.Retention;
 import io.queztl.api.backup.ScheduleInfo;
+import io.queztl.api.backup.ScheduleRequest;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.Durations;
@@ -10,6 +11,7 @@ import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.Table;
 import io.queztl.runner.ExitStatus;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
@@ -22,13 +24,18 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "schedule",
         description = {
-            "Has the daemon back a VM up, now and then regularly.",
-            "Without a VM, lists the schedules and their last results."
+            "Has the daemons back VMs up, now and then regularly; also VMs that come later.",
+            "It replaces the schedule for the same VMs and place. Without arguments, lists the schedules and their last results."
         },
         mixinStandardHelpOptions = true)
 final class ScheduleCommand extends BackupCommand {
-    @Parameters(arity = "0..1", paramLabel = "VM", description = "a persistent VM")
-    private @Nullable String vm;
+    @Parameters(paramLabel = "VM", description = "persistent VMs, and later ones of these names")
+    private List<String> vms = new ArrayList<>();
+
+    @Mixin private LabelOptions choice = new LabelOptions();
+
+    @Option(names = "--cluster", description = "the cluster's configuration")
+    private boolean cluster;
 
     @Option(names = "--to", paramLabel = "PLACE", description = PLACE)
     private @Nullable String to;
@@ -41,7 +48,18 @@ final class ScheduleCommand extends BackupCommand {
 
     @Mixin private RetentionOptions keep = new RetentionOptions();
 
-    @Option(names = "--off", description = "remove the VM's schedule; its backups stay")
+    @Option(
+            names = "--verify-every",
+            paramLabel = "DURATION",
+            description = "the time between two verifications of the VMs' backups; 0s for none")
+    private @Nullable String verifyEvery;
+
+    @Option(names = "--name", paramLabel = "NAME", description = "the schedule's name")
+    private @Nullable String name;
+
+    @Option(
+            names = "--off",
+            description = "remove the schedules of these VMs, or that of --name; backups stay")
     private boolean off;
 
     @Option(names = "--json", description = "print the list as a JSON array")
@@ -53,29 +71,43 @@ final class ScheduleCommand extends BackupCommand {
 
     @Override
     public Integer call() throws InterruptedException {
-        boolean bare = to == null && every == null && keep.retention() == null;
-        if (vm == null && bare && !off) {
+        boolean selects = !vms.isEmpty() || !choice.isEmpty() || cluster;
+        boolean bare = every == null && verifyEvery == null && keep.given() == null;
+        boolean removes = off && bare && !json;
+        BackupPlace place = to == null ? null : BackupPlace.parse(to, home);
+        if (!selects && bare && !off && place == null && name == null) {
             list();
-        } else if (vm != null && bare && off && !json) {
-            backups().schedule(vm, null);
-        } else if (vm != null && to != null && every != null && !off && !json) {
-            if (!(Durations.parse(every) instanceof Duration interval)) {
-                throw CommandException.usage(
-                        "invalid --every '%s'; expected a duration such as 30m or 24h."
-                                .formatted(every));
-            }
+        } else if (removes && selects && name == null) {
+            backups().removeSchedules(choice.with(vms, cluster), place, io.err()::println);
+        } else if (removes && !selects && name != null && place == null) {
+            backups().removeSchedule(name, io.err()::println);
+        } else if (selects && place != null && every != null && !off && !json) {
             backups()
-                    .schedule(
-                            vm,
-                            new BackupSchedule(
-                                    BackupPlace.parse(to, home),
-                                    interval.toSeconds(),
-                                    keep.retention()));
+                    .setSchedule(
+                            new ScheduleRequest(
+                                    name,
+                                    choice.with(vms, cluster),
+                                    place,
+                                    seconds("--every", every),
+                                    keep.given(),
+                                    verifyEvery == null
+                                            ? null
+                                            : seconds("--verify-every", verifyEvery)),
+                            io.err()::println);
         } else {
             throw CommandException.usage(
-                    "expected a VM with --to and --every, a VM with --off, or no VM for the list; see 'queztl backup schedule --help'.");
+                    "expected VMs with --to and --every, VMs or --name with --off, or nothing for the list; see 'queztl backup schedule --help'.");
         }
         return ExitStatus.OK;
+    }
+
+    private static long seconds(String option, String text) {
+        if (Durations.parse(text) instanceof Duration interval
+                && (interval.isZero() || interval.toSeconds() > 0)) {
+            return interval.toSeconds();
+        }
+        throw CommandException.usage(
+                "invalid %s '%s'; expected a duration such as 30m or 24h.".formatted(option, text));
     }
 
     private void list() throws InterruptedException {
@@ -90,6 +122,10 @@ final class ScheduleCommand extends BackupCommand {
                         .left("EVERY", 6)
                         .left("LAST BACKUP", 20)
                         .apart("PLACE")
+                        .apart("KEEP")
+                        .apart("VERIFIED")
+                        .onlyIf(all.stream().anyMatch(each -> each.verifyEverySeconds() != null))
+                        .apart("SCHEDULE")
                         .apart("PROBLEM");
         for (ScheduleInfo each : all) {
             String interval =
@@ -98,7 +134,14 @@ final class ScheduleCommand extends BackupCommand {
                             .substring("PT".length())
                             .toLowerCase(Locale.ROOT);
             table.add(
-                    each.vm(), interval, inSeconds(each.succeeded()), each.place(), each.problem());
+                    each.vm(),
+                    interval,
+                    inSeconds(each.succeeded()),
+                    each.place(),
+                    each.keep() instanceof Retention retention ? retention.nonZero() : "all",
+                    inSeconds(each.verified()),
+                    each.schedule(),
+                    each.problem());
         }
         table.print(io.lines());
     }

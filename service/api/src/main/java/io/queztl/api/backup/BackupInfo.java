@@ -1,6 +1,8 @@
 package io.queztl.api.backup;
 
 import java.time.Instant;
+import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,6 +15,10 @@ import org.jspecify.annotations.Nullable;
  * @param bytes all data that it consists of
  * @param addedBytes what it has added to its place
  * @param damaged why it cannot be restored; null if no reason is known
+ * @param protectedByUser neither a retention nor {@code rm} deletes it
+ * @param schedule the name of the schedule that has taken it, if any
+ * @param volumes the names of the volumes that it has
+ * @param labels the VM's
  */
 public record BackupInfo(
         String name,
@@ -22,4 +28,14 @@ public record BackupInfo(
         @Nullable String state,
         long bytes,
         long addedBytes,
-        @Nullable String damaged) {}
+        @Nullable String damaged,
+        boolean protectedByUser,
+        @Nullable String schedule,
+        List<String> volumes,
+        Map<String, String> labels) {
+    /** Describes one that cannot be read. */
+    public static BackupInfo unreadable(String name, String reason, boolean isProtected) {
+        return new BackupInfo(
+                name, null, null, null, null, 0, 0, reason, isProtected, null, List.of(), Map.of());
+    }
+}

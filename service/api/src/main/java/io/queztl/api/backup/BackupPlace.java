@@ -3,6 +3,7 @@ package io.queztl.api.backup;
 import io.queztl.base.CommandException;
 import io.queztl.base.Secret;
 import io.queztl.base.files.Home;
+import io.queztl.linux.Sha256;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
@@ -70,6 +71,11 @@ public record BackupPlace(String location, Map<String, Secret> variables) {
     /** Returns restic's repository; null for a folder. */
     public @Nullable String repository() {
         return location.startsWith(RESTIC) ? location.substring(RESTIC.length()) : null;
+    }
+
+    /** Returns what identifies the place, whatever its secrets and surplus slashes. */
+    public String key() {
+        return Sha256.hex(toString().replaceAll("/\\.(?=/|$)", "").replaceAll("/+(?=/|$)", ""));
     }
 
     /** Returns the location without secrets. */

@@ -5,16 +5,20 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How the daemon backs a VM up by itself.
+ * The schedule of one VM, as earlier versions send and store it.
  *
  * @param keep applied to the VM's backups in the place after each success; null to keep all
  */
 public record BackupSchedule(BackupPlace place, long everySeconds, @Nullable Retention keep) {
     /** Checks the interval. */
     public BackupSchedule {
-        if (everySeconds < 1 || everySeconds > Duration.ofDays(366).toSeconds()) {
+        checkInterval(everySeconds, "backups");
+    }
+
+    static void checkInterval(long seconds, String tasks) {
+        if (seconds < 1 || seconds > Duration.ofDays(366).toSeconds()) {
             throw CommandException.usage(
-                    "the time between two backups must be from a second to a year.");
+                    "the time between two %s must be from a second to a year.".formatted(tasks));
         }
     }
 }

@@ -27,6 +27,23 @@ public record Retention(int last, int daily, int weekly, int monthly) {
         }
     }
 
+    /** Returns a change that gives the parts which are not 0. */
+    public RetentionChange nonZero() {
+        return new RetentionChange(
+                last == 0 ? null : last,
+                daily == 0 ? null : daily,
+                weekly == 0 ? null : weekly,
+                monthly == 0 ? null : monthly);
+    }
+
+    /** Returns whether it has a part that a change does not give. */
+    public boolean exceeds(RetentionChange given) {
+        return (last > 0 && given.last() == null)
+                || (daily > 0 && given.daily() == null)
+                || (weekly > 0 && given.weekly() == null)
+                || (monthly > 0 && given.monthly() == null);
+    }
+
     /** Returns the times of the backups that stay. */
     public Set<Instant> select(List<Instant> times) {
         Set<Instant> kept = new HashSet<>();

@@ -1,21 +1,18 @@
 package io.queztl.cluster.backup;
 
-import io.queztl.api.backup.BackupPlace;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.Home;
 import io.queztl.linux.ForeignErrors;
 import io.queztl.linux.Reasons;
 import io.queztl.store.backup.DamagedBackupException;
 import io.queztl.store.backup.Pulse;
-import io.queztl.store.backup.Repository;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.time.Duration;
 import java.util.Objects;
+import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,31 +26,18 @@ final class BackupJob implements Pulse {
     private volatile boolean cancelled;
     private volatile Runnable unblock = () -> {};
 
-    @FunctionalInterface
-    interface Work<T extends @Nullable Object> {
-        T run(Repository repository, BackupJob job) throws IOException, InterruptedException;
-    }
-
     /**
-     * Opens a place, and waits for work on it.
+     * Waits for the work, and cancels it when this thread is interrupted.
      *
-     * @param what stands between "cannot" and the place in an error message
+     * @param failed the start of an error message
      */
-    static <T extends @Nullable Object> T run(
-            String what, BackupPlace place, Home home, Repository.Mode mode, Work<T> work)
+    <T extends @Nullable Object> T run(String failed, Callable<T> work)
             throws InterruptedException {
-        BackupJob job = new BackupJob();
-        FutureTask<T> task =
-                new FutureTask<>(() -> {
-                    try (Repository repository = Repository.open(place, home, mode, job)) {
-                        return work.run(repository, job);
-                    }
-                });
+        FutureTask<T> task = new FutureTask<>(work);
         Thread thread = Thread.ofPlatform().daemon().name("queztl-backup").start(task);
-        String failed = "cannot %s %s: ".formatted(what, place);
         try {
             while (!thread.join(Duration.ofMinutes(1))) {
-                if (System.nanoTime() - job.lastBeat > STALLED.toNanos()) {
+                if (silence().compareTo(STALLED) > 0) {
                     throw new CommandException(
                             ErrorCode.HOST_FAILURE,
                             failed
@@ -64,8 +48,8 @@ final class BackupJob implements Pulse {
         } catch (ExecutionException e) {
             throw failure(failed, Objects.requireNonNull(e.getCause()));
         } finally {
-            job.cancelled = true;
-            job.unblock.run();
+            cancelled = true;
+            unblock.run();
         }
     }
 
@@ -90,9 +74,9 @@ final class BackupJob implements Pulse {
         return ForeignErrors.isFull(e) ? text + "; free some space and try again" : text;
     }
 
-    /** Returns a receiver of clauses that passes them on as warnings. */
-    static Consumer<String> warnings(Consumer<String> progress) {
-        return clause -> progress.accept("queztl: warning: " + clause + ".");
+    /** Returns how long the work has made no progress. */
+    Duration silence() {
+        return Duration.ofNanos(System.nanoTime() - lastBeat);
     }
 
     /** Sets what ends a blocked read when the job is cancelled. */

@@ -1,95 +1,112 @@
 package io.queztl.cluster.backup;
 
 import io.queztl.api.Node;
-import io.queztl.api.VmInfo;
-import io.queztl.api.access.TokenInfo;
+import io.queztl.api.VmRef;
+import io.queztl.api.backup.BackupFile;
 import io.queztl.api.backup.BackupInfo;
+import io.queztl.api.backup.BackupPath;
 import io.queztl.api.backup.BackupPlace;
 import io.queztl.api.backup.BackupSchedule;
 import io.queztl.api.backup.BackupService;
+import io.queztl.api.backup.RestoreRequest;
 import io.queztl.api.backup.Retention;
 import io.queztl.api.backup.ScheduleInfo;
-import io.queztl.api.cluster.ClusterStatus;
-import io.queztl.api.cluster.NodeInfo;
+import io.queztl.api.backup.ScheduleRequest;
+import io.queztl.api.backup.VmSelection;
+import io.queztl.api.control.VmStream;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.Home;
-import io.queztl.base.process.Failpoints;
 import io.queztl.base.process.NodeLog;
+import io.queztl.cluster.backup.Places.Mode;
 import io.queztl.cluster.member.Cluster;
-import io.queztl.cluster.state.ClusterState;
-import io.queztl.cluster.state.ClusterStore;
-import io.queztl.cluster.state.TokenChange;
-import io.queztl.linux.Log;
 import io.queztl.node.LocalNode;
 import io.queztl.node.VmRegistry;
-import io.queztl.store.backup.BackupWriter;
-import io.queztl.store.backup.DamagedBackupException;
-import io.queztl.store.backup.Manifest;
 import io.queztl.store.backup.Pruner;
-import io.queztl.store.backup.Repository.Mode;
-import io.queztl.store.backup.StoredSchedule;
-import io.queztl.store.cluster.MemberFile;
-import io.queztl.store.vm.StoredVm;
-import io.queztl.store.vm.VmStore;
-import java.time.Instant;
-import java.time.temporal.ChronoUnit;
+import io.queztl.store.backup.Repository;
+import io.queztl.store.backup.ScheduleBook;
+import io.queztl.store.backup.Storages;
+import io.queztl.store.backup.Verifier;
+import java.io.IOException;
+import java.time.InstantSource;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Semaphore;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** A daemon's {@link BackupService}. A call for the VM of another member goes to that member. */
 public final class Backups implements BackupService, AutoCloseable {
-    private static final String WARNING = "warning: ";
-
-    private static final String CLUSTER = "cluster";
-    private static final int ATTEMPTS = 3;
-
     private final LocalNode local;
-    private final Home home;
     private final Node node;
-    private final Supplier<@Nullable Membership> membership;
     private final NodeLog log;
+    private final InstantSource clock;
+    private final Members members;
+    private final SharedBook book;
+    private final Places places;
+    private final BackupTasks tasks;
     private final Schedules schedules;
-    private final Thread scheduler;
+    private final Scheduler scheduler;
+    private final Semaphore wakeUps = new Semaphore(0);
+    private final List<Thread> threads = new CopyOnWriteArrayList<>();
 
     /**
      * What backups need of a cluster.
      *
      * @param registry registers a new VM under an id
      */
-    public record Membership(Cluster cluster, Function<String, VmRegistry> registry) {
-        private BackupService of(String member) {
-            return cluster.peers().service(member, Node.class).backups();
-        }
-    }
+    public record Membership(Cluster cluster, Function<String, VmRegistry> registry) {}
 
     /**
      * Creates the service.
      *
      * @param node reaches all VMs that the daemon's clients can see
      * @param membership returns null while the node is in no cluster
+     * @param clock dates backups, and decides what is due and what has expired
      */
     public Backups(
-            LocalNode local, Node node, Supplier<@Nullable Membership> membership, NodeLog log) {
+            LocalNode local,
+            Node node,
+            Supplier<@Nullable Membership> membership,
+            Storages storages,
+            InstantSource clock,
+            NodeLog log) {
         this.local = local;
         this.node = node;
-        this.membership = membership;
+        this.clock = clock;
         this.log = log;
-        home = local.home();
-        schedules = new Schedules(local.store(), this::runSchedule, log);
-        scheduler = Thread.ofPlatform().daemon().name("queztl-schedules").unstarted(schedules::run);
+        Results results = new Results(local.home());
+        members = new Members(local.home(), membership);
+        book = new SharedBook(local.home(), members, wakeUps::release);
+        places = new Places(storages, clock, book, members);
+        tasks = new BackupTasks(local, node, members, places, book, results, clock, log);
+        schedules = new Schedules(local.store(), members, book, results, clock);
+        scheduler = new Scheduler(schedules::duties, tasks::run, book, results, clock, log);
     }
 
     /** Starts to follow the schedules. */
     public void start() {
-        scheduler.start();
+        Thread.Builder builder = Thread.ofPlatform().daemon().name("queztl-schedules");
+        threads.add(builder.start(() -> scheduler.run(wakeUps)));
+        threads.add(builder.start(() -> book.run(log)));
+    }
+
+    /** Does what is due now, and waits for it; for a caller that does not {@link #start} this. */
+    public void runDue() throws InterruptedException {
+        book.exchange();
+        for (Thread lane : scheduler.startDue(schedules.duties())) {
+            lane.join();
+        }
     }
 
     /** Returns whether a schedule needs the daemon. */
@@ -97,30 +114,53 @@ public final class Backups implements BackupService, AutoCloseable {
         return schedules.any();
     }
 
+    /** Returns what the other members call. */
+    public BackupPeer peer() {
+        return new BackupPeer() {
+            @Override
+            public ScheduleBook exchange(ScheduleBook other) {
+                return book.merge(other);
+            }
+
+            @Override
+            public boolean claim(String place, String member) {
+                return places.claim(place, member);
+            }
+
+            @Override
+            public void release(String place, String member) {
+                places.release(place, member);
+            }
+
+            @Override
+            public void prepare(BackupPlace place) throws InterruptedException {
+                places.run("schedule backups to", place, Mode.FIRST_USE, (_, _) -> true);
+            }
+        };
+    }
+
     @Override
     public void close() {
-        scheduler.interrupt();
+        threads.forEach(Thread::interrupt);
+    }
+
+    private static Consumer<String> warnings(Consumer<String> progress) {
+        return clause -> progress.accept("queztl: warning: " + clause + ".");
     }
 
     /** Returns the other member that has a VM; null if it is here. */
     private @Nullable String owner(String vm) {
         return local.presence(vm) == null
-                        && membership.get() instanceof Membership member
+                        && members.cluster() instanceof Cluster cluster
                         && node.get(vm).node() instanceof String owner
-                        && !owner.equals(member.cluster().self())
+                        && !owner.equals(cluster.self())
                 ? owner
                 : null;
     }
 
-    private Membership member() {
-        if (membership.get() instanceof Membership member) {
-            return member;
-        }
-        throw MemberFile.notAMember();
-    }
-
-    private StoredVm stored(String vm) {
-        return local.store().get(local.resolve(vm).persistentId());
+    @Override
+    public void init(BackupPlace place) throws InterruptedException {
+        places.run("create", place, Mode.INIT, (_, _) -> true);
     }
 
     @Override
@@ -129,165 +169,168 @@ public final class Backups implements BackupService, AutoCloseable {
         if (owner(vm) instanceof String owner) {
             progress.accept(
                     "queztl: node '%s' has the VM, and writes to %s.".formatted(owner, place));
-            return member().of(owner).create(vm, place, full, progress);
+            return members.service(owner).create(vm, place, full, progress);
         }
-        return take(stored(vm), place, Mode.CREATE, full, progress);
+        return tasks.take(local.resolve(vm).persistentId(), place, full, warnings(progress));
     }
 
-    private BackupInfo take(
-            StoredVm vm, BackupPlace place, Mode mode, boolean full, Consumer<String> progress)
+    @Override
+    public void createAll(
+            VmSelection selection,
+            BackupPlace place,
+            boolean full,
+            Consumer<BackupInfo> taken,
+            Consumer<String> progress)
             throws InterruptedException {
-        return BackupJob.run(
-                "back VM '%s' up to".formatted(vm.title()),
-                place,
-                home,
-                mode,
-                (repository, job) -> {
-                    for (int attempt = 1; ; attempt++) {
-                        try (BackupWriter writer =
-                                new BackupWriter(
-                                        repository, vm.title(), full || attempt == ATTEMPTS)) {
-                            return new VmBackup(local, vm, writer, progress).take(job);
-                        } catch (DamagedBackupException e) {
-                            if (attempt == ATTEMPTS) {
-                                throw e;
-                            }
-                            BackupJob.warnings(progress)
-                                    .accept(e.getMessage() + "; starting again without it");
-                            repository.refresh();
-                        }
-                    }
-                });
-    }
-
-    private void runSchedule(StoredVm vm, BackupSchedule schedule) throws InterruptedException {
-        Consumer<String> lines = this::logProgress;
-        log.accept(
-                "took backup %s."
-                        .formatted(take(vm, schedule.place(), Mode.EXISTING, false, lines).name()));
-        if (schedule.keep() instanceof Retention keep) {
-            prune(vm.id(), schedule.place(), keep, false, lines);
+        Set<String> ids = new LinkedHashSet<>();
+        selection.vms().forEach(vm -> ids.add(node.resolve(vm).persistentId()));
+        Stream.concat(Target.of(local.store()).stream(), members.vms().stream())
+                .filter(vm -> vm.isIn(selection))
+                .sorted(Comparator.comparing(Target::name))
+                .forEach(vm -> ids.add(vm.id()));
+        if (selection.cluster() || (selection.all() && members.cluster() != null)) {
+            taken.accept(createOfCluster(place));
+        } else if (ids.isEmpty()) {
+            throw new CommandException(
+                    ErrorCode.NOT_FOUND,
+                    "no VM matches %s; 'queztl ps -a' lists them.".formatted(selection));
+        }
+        List<CommandException> failures = new ArrayList<>();
+        for (String id : ids) {
+            try {
+                taken.accept(create(id, place, full, progress));
+            } catch (CommandException e) {
+                failures.add(e);
+            }
+        }
+        if (!failures.isEmpty()) {
+            throw new CommandException(
+                    failures.getFirst().code(),
+                    failures.stream().map(Throwable::getMessage).collect(Collectors.joining(" ")));
         }
     }
 
     @Override
     public BackupInfo createOfCluster(BackupPlace place) throws InterruptedException {
-        ClusterState state = member().cluster().store().current();
-        if (!(node.cluster().status() instanceof ClusterStatus status)) {
-            throw MemberFile.notAMember();
-        }
-        String configuration =
-                Configuration.ofCluster(
-                                node,
-                                status,
-                                status.quorum() ? member().cluster().store().latest() : state)
-                        .encode(home);
-        return BackupJob.run(
-                "back the cluster up to",
-                place,
-                home,
-                Mode.CREATE,
-                (repository, _) -> {
-                    try (BackupWriter writer = new BackupWriter(repository, CLUSTER, true)) {
-                        return writer.commit(
-                                status.id(),
-                                Instant.now().truncatedTo(ChronoUnit.MILLIS),
-                                CLUSTER,
-                                null,
-                                configuration);
-                    }
-                });
+        return tasks.takeCluster(place);
     }
 
     @Override
     public @Nullable String restore(
             String backup, BackupPlace place, @Nullable String name, Consumer<String> progress)
             throws InterruptedException {
-        return BackupJob.<@Nullable String>run(
-                "restore '%s' from".formatted(backup),
-                place,
-                home,
-                Mode.EXISTING,
-                (repository, job) -> {
-                    Manifest manifest = repository.manifest(backup);
-                    Configuration configuration =
-                            Configuration.decode(manifest.configuration(), home);
-                    if (!(manifest.vm() instanceof Manifest.Vm vm)) {
-                        restoreCluster(configuration, name, progress);
-                        return null;
-                    }
-                    String free = requireFree(Objects.requireNonNullElse(name, vm.name()));
-                    try (VmRestore restore =
-                            new VmRestore(
-                                    node, home, repository, vm, BackupJob.warnings(progress))) {
-                        restore.stage();
-                        Failpoints.reach(home, "backup-staged");
-                        job.beat();
-                        configuration.apply(node, progress).forEach(BackupJob.warnings(progress));
-                        return restore.publish(
-                                requireFree(free),
-                                membership.get() instanceof Membership member
-                                        ? member.registry().apply(restore.id())
-                                        : VmRegistry.NONE,
-                                progress);
-                    }
-                });
+        List<String> vms = restoreAll(RestoreRequest.of(backup, name), place, progress);
+        return vms.isEmpty() ? null : vms.getFirst();
     }
 
-    private String requireFree(String name) {
-        VmStore.checkName(name);
-        if (node.find(name) instanceof VmInfo other && other.name().equals(name)) {
-            throw new CommandException(
-                    ErrorCode.CONFLICT,
-                    "there is a VM '%s' already; choose another name with --name.".formatted(name));
-        }
-        return name;
-    }
-
-    private void restoreCluster(
-            Configuration configuration, @Nullable String name, Consumer<String> progress)
+    @Override
+    public List<String> restoreAll(
+            RestoreRequest request, BackupPlace place, Consumer<String> progress)
             throws InterruptedException {
-        if (name != null) {
-            throw CommandException.usage(
-                    "the backup of a cluster has no VM to name; leave --name out.");
+        List<String> failures = new ArrayList<>();
+        List<String> vms =
+                places.run(
+                        "restore '%s' from".formatted(request),
+                        place,
+                        Mode.EXISTING,
+                        (repository, job) -> {
+                            try (Restore restore = restoring(repository, request, progress)) {
+                                return restore.vms(members, job, failures, progress);
+                            }
+                        });
+        if (request.start()) {
+            StartOrder.start(node, vms, progress, warnings(progress));
         }
-        ClusterStore store = member().cluster().store();
-        for (Map.Entry<String, TokenInfo> token : configuration.tokens().entrySet()) {
-            store.commit(new TokenChange.AdoptClientToken(token.getKey(), token.getValue()));
-        }
-        List<String> failures = configuration.apply(node, progress);
         if (!failures.isEmpty()) {
             throw new CommandException(
                     ErrorCode.CONFLICT, String.join("; ", failures) + "; the rest is restored.");
         }
+        return vms;
+    }
+
+    private Restore restoring(
+            Repository repository, RestoreRequest request, Consumer<String> progress) {
+        return new Restore(node, local.home(), repository, request, clock, warnings(progress));
+    }
+
+    @Override
+    public String restoreVolume(
+            String backup,
+            BackupPlace place,
+            String volume,
+            @Nullable String name,
+            Consumer<String> progress)
+            throws InterruptedException {
+        return places.run(
+                "restore volume '%s' from".formatted(volume),
+                place,
+                Mode.EXISTING,
+                (repository, job) -> {
+                    try (Restore restore =
+                            restoring(repository, RestoreRequest.of(backup, name), progress)) {
+                        return restore.volume(volume, job);
+                    }
+                });
+    }
+
+    @Override
+    public List<BackupFile> files(BackupPath path, BackupPlace place, boolean recursive)
+            throws InterruptedException {
+        return places.run(
+                "list the files of '%s' in".formatted(path.backup()),
+                place,
+                Mode.EXISTING,
+                (repository, _) -> {
+                    try (FileRestore files = new FileRestore(local.home(), repository, path)) {
+                        return files.list(recursive, clock.instant(), log::warn);
+                    }
+                });
+    }
+
+    @Override
+    public VmStream extract(BackupPath path, BackupPlace place) throws InterruptedException {
+        return ArchiveStream.start(stream ->
+                places.run(
+                        "read the files of '%s' in".formatted(path.backup()),
+                        place,
+                        Mode.EXISTING,
+                        (repository, _) -> {
+                            try (FileRestore files =
+                                    new FileRestore(local.home(), repository, path)) {
+                                files.archive(
+                                        stream.output(), clock.instant(), warnings(stream::line));
+                                return true;
+                            }
+                        }));
     }
 
     @Override
     public List<BackupInfo> list(BackupPlace place) throws InterruptedException {
-        return describe(List.of(), place, Mode.EXISTING);
+        return places.run(
+                "read the backups in", place, Mode.EXISTING, (repository, _) -> repository.list());
     }
 
     @Override
     public List<BackupInfo> verify(List<String> backups, BackupPlace place)
             throws InterruptedException {
-        return describe(backups, place, Mode.VERIFY);
-    }
-
-    private List<BackupInfo> describe(List<String> backups, BackupPlace place, Mode mode)
-            throws InterruptedException {
-        return BackupJob.run(
-                "read the backups in",
-                place,
-                home,
-                mode,
-                (repository, _) -> {
-                    backups.forEach(repository::require);
-                    List<BackupInfo> all = new ArrayList<>();
-                    for (String name : backups.isEmpty() ? repository.names() : backups) {
-                        all.add(repository.describe(name, mode == Mode.VERIFY));
-                    }
-                    return all;
-                });
+        List<BackupInfo> all =
+                places.run(
+                        "read the backups in",
+                        place,
+                        Mode.UNCACHED,
+                        (repository, _) -> {
+                            if (backups.isEmpty()) {
+                                return new Verifier(repository).verifyAll();
+                            }
+                            repository.hold(backups, log::warn);
+                            return new Verifier(repository).verify(backups);
+                        });
+        if (all.isEmpty()) {
+            throw new CommandException(
+                    ErrorCode.NOT_FOUND,
+                    "there is no backup to verify in %s; check the place.".formatted(place));
+        }
+        return all;
     }
 
     @Override
@@ -298,79 +341,154 @@ public final class Backups implements BackupService, AutoCloseable {
             boolean dryRun,
             Consumer<String> progress)
             throws InterruptedException {
-        return BackupJob.run(
+        return places.run(
                 "prune the backups in",
                 place,
-                home,
                 Mode.EXISTING,
                 (repository, _) -> {
-                    Pruner pruner = new Pruner(repository);
-                    List<String> expired = pruner.expired(vm, keep);
-                    if (!dryRun) {
-                        pruner.delete(expired, BackupJob.warnings(progress));
-                    }
-                    return expired;
+                    Pruner pruner = new Pruner(repository, warnings(progress));
+                    List<String> expired = pruner.expired(vm, keep, _ -> true);
+                    return dryRun ? expired : pruner.delete(expired);
                 });
     }
 
     @Override
     public void remove(List<String> backups, BackupPlace place, Consumer<String> progress)
             throws InterruptedException {
-        BackupJob.run(
+        change(
                 "delete backups in",
                 place,
-                home,
+                repository -> new Pruner(repository, warnings(progress)).remove(backups));
+    }
+
+    @Override
+    public void protect(List<String> backups, BackupPlace place) throws InterruptedException {
+        change("protect backups in", place, repository -> repository.protect(backups));
+    }
+
+    @Override
+    public void unprotect(List<String> backups, BackupPlace place) throws InterruptedException {
+        change("unprotect backups in", place, repository -> repository.unprotect(backups));
+    }
+
+    @FunctionalInterface
+    private interface Change {
+        void apply(Repository repository) throws IOException;
+    }
+
+    private void change(String what, BackupPlace place, Change change) throws InterruptedException {
+        places.run(
+                what,
+                place,
                 Mode.EXISTING,
                 (repository, _) -> {
-                    new Pruner(repository).delete(backups, BackupJob.warnings(progress));
-                    return backups;
+                    change.apply(repository);
+                    return true;
                 });
+    }
+
+    /** A selection with names in place of ids, and the ids of those VMs that exist. */
+    private record Resolved(VmSelection selection, Map<String, String> ids) {}
+
+    /** A name that neither a VM nor a schedule has is taken for a mistake. */
+    private Resolved resolve(VmSelection given) {
+        schedules.refresh();
+        List<String> names = new ArrayList<>();
+        Map<String, String> ids = new TreeMap<>();
+        for (String vm : given.vms()) {
+            if (schedules.mentions(vm) && node.find(vm) == null) {
+                names.add(vm);
+            } else {
+                VmRef found = node.resolve(vm);
+                names.add(found.name());
+                ids.put(found.name(), found.persistentId());
+            }
+        }
+        return new Resolved(given.named(names), ids);
+    }
+
+    @Override
+    public String setSchedule(ScheduleRequest request, Consumer<String> progress)
+            throws InterruptedException {
+        if (request.selection().cluster()) {
+            Cluster _ = members.require();
+        }
+        Resolved resolved = resolve(request.selection());
+        List<String> ids = List.copyOf(resolved.ids().values());
+        // Only now is the place created: later, a missing one is a missing mount.
+        if (ids.size() == 1
+                && owner(ids.getFirst()) instanceof String owner
+                && !members.isOutdated(owner)) {
+            members.peer(owner).prepare(request.place());
+        } else {
+            peer().prepare(request.place());
+        }
+        String name =
+                schedules.set(request, resolved.selection(), resolved.ids(), warnings(progress));
+        removeFromOutdated(ids, request.place());
+        return name;
+    }
+
+    @Override
+    public void removeSchedule(String name, Consumer<String> progress) {
+        schedules.refresh();
+        schedules.remove(name, warnings(progress));
+    }
+
+    @Override
+    public List<String> removeSchedules(
+            VmSelection selection, @Nullable BackupPlace place, Consumer<String> progress)
+            throws InterruptedException {
+        Resolved resolved = resolve(selection);
+        List<String> removed =
+                schedules.remove(
+                        schedules.asStored(resolved.selection(), resolved.ids(), place),
+                        place,
+                        warnings(progress));
+        removeFromOutdated(resolved.ids().values(), place);
+        if (removed.isEmpty()) {
+            warnings(progress)
+                    .accept(
+                            "no schedule is for exactly %s; 'queztl backup schedule' lists them"
+                                    .formatted(selection));
+        }
+        return removed;
+    }
+
+    /** Removes the schedules in the folders of VMs on outdated members. */
+    private void removeFromOutdated(Collection<String> ids, @Nullable BackupPlace place)
+            throws InterruptedException {
+        for (String id : ids) {
+            if (owner(id) instanceof String owner && members.isOutdated(owner)) {
+                for (ScheduleInfo each : members.service(owner).schedules(false)) {
+                    if (each.id().equals(id)
+                            && (place == null || each.place().equals(place.toString()))) {
+                        members.service(owner).schedule(id, null);
+                    }
+                }
+            }
+        }
     }
 
     @Override
     public void schedule(String vm, @Nullable BackupSchedule schedule) throws InterruptedException {
-        if (owner(vm) instanceof String owner) {
-            member().of(owner).schedule(vm, schedule);
+        if (schedule == null) {
+            removeSchedules(VmSelection.of(vm), null, log);
             return;
         }
-        StoredVm stored = stored(vm);
-        if (schedule != null) {
-            // Only now is the place created: later, a missing one is a missing mount.
-            BackupJob.run(
-                    "schedule backups to", schedule.place(), home, Mode.CREATE, (_, _) -> true);
-        }
-        schedules.set(stored, schedule);
+        setSchedule(
+                new ScheduleRequest(
+                        null,
+                        VmSelection.of(vm),
+                        schedule.place(),
+                        schedule.everySeconds(),
+                        schedule.keep() instanceof Retention keep ? keep.nonZero() : null,
+                        null),
+                log);
     }
 
     @Override
     public List<ScheduleInfo> schedules(boolean allNodes) throws InterruptedException {
-        List<ScheduleInfo> all = new ArrayList<>(StoredSchedule.list(local.store()));
-        if (allNodes && node.cluster().status() instanceof ClusterStatus status) {
-            for (NodeInfo other : status.nodes()) {
-                try {
-                    if (other.reachable() && !other.name().equals(status.self())) {
-                        all.addAll(member().of(other.name()).schedules(false));
-                    }
-                } catch (CommandException e) {
-                    Log.warn(
-                            Backups.class,
-                            "cannot list the backup schedules of node '%s'".formatted(other.name()),
-                            e,
-                            "they are missing from the list; see 'queztl cluster status'");
-                }
-            }
-        }
-        all.sort(Comparator.comparing(ScheduleInfo::vm));
-        return all;
-    }
-
-    /** A scheduled backup has no client for the lines of its standard error. */
-    private void logProgress(String line) {
-        String text = line.replaceFirst("^queztl: ", "");
-        if (text.startsWith(WARNING)) {
-            log.warn(text.substring(WARNING.length()));
-        } else {
-            log.accept(text);
-        }
+        return schedules.list(allNodes, scheduler);
     }
 }

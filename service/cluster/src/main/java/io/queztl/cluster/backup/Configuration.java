@@ -49,12 +49,11 @@ public record Configuration(
 
     static Configuration ofVm(Node node, VmSpec spec) {
         List<String> names = spec.networks().stream().map(Membership::network).toList();
-        return new Configuration(
-                networks(node, network -> names.contains(network.name())),
-                Map.of(),
-                Map.of(),
-                List.of(),
-                Map.of());
+        return of(networks(node, network -> names.contains(network.name())));
+    }
+
+    static Configuration of(List<NetworkRequest> networks) {
+        return new Configuration(networks, Map.of(), Map.of(), List.of(), Map.of());
     }
 
     static Configuration ofCluster(Node node, ClusterStatus status, ClusterState state)

@@ -26,12 +26,14 @@ import io.queztl.store.vm.StoredVm;
 import io.queztl.store.volume.VolumeStore;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
-import java.time.temporal.ChronoUnit;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
@@ -41,6 +43,11 @@ import java.util.function.Consumer;
  * last changes while it is paused. The disks are frozen in that pause, and read after it.
  */
 final class VmBackup implements GuestSupply.Receiver {
+    /** Longer than a VM stays paused for a backup. */
+    private static final Duration TURN = Duration.ofSeconds(70);
+
+    private static final Duration POLL = Duration.ofMillis(50);
+
     private final LocalNode node;
     private final Home home;
     private final StoredVm vm;
@@ -49,15 +56,19 @@ final class VmBackup implements GuestSupply.Receiver {
     private final Map<VolumeInfo, FolderCopy> folders = new LinkedHashMap<>();
     private final List<Manifest.Supply> supplies = new ArrayList<>();
 
-    VmBackup(LocalNode node, StoredVm vm, BackupWriter writer, Consumer<String> progress) {
+    VmBackup(LocalNode node, StoredVm vm, BackupWriter writer, Consumer<String> warnings) {
         this.node = node;
         this.vm = vm;
         this.writer = writer;
+        this.warnings = warnings;
         home = node.home();
-        warnings = BackupJob.warnings(progress);
     }
 
-    BackupInfo take(BackupJob job) throws IOException, InterruptedException {
+    /**
+     * @param frozen the ids of the VMs that are in the instant of a backup
+     */
+    BackupInfo take(BackupJob job, InstantSource clock, Set<String> frozen)
+            throws IOException, InterruptedException {
         vm.requireHere();
         beginFolders(VmSpecJson.read(vm.description(), home));
         try (Capture capture = new Capture(node, vm, () -> BackupPlan.of(node, vm))) {
@@ -68,12 +79,19 @@ final class VmBackup implements GuestSupply.Receiver {
             if (capture.isLive()) {
                 copyFolders(false); // leaves less for the pause
             }
-            Instant taken = Instant.now().truncatedTo(ChronoUnit.MILLIS);
-            List<DeltaSender.Source> sources =
-                    capture.freeze(writer.earlierParts(), true, !folders.isEmpty());
-            Failpoints.reach(home, "backup-frozen");
-            copyFolders(true);
-            capture.resume();
+            boolean turn = awaitTurn(frozen, job);
+            Instant taken = clock.instant();
+            List<DeltaSender.Source> sources;
+            try {
+                sources = capture.freeze(writer.earlierParts(), true, !folders.isEmpty());
+                Failpoints.reach(home, "backup-frozen");
+                copyFolders(true);
+                capture.resume();
+            } finally {
+                if (turn) {
+                    frozen.remove(vm.id());
+                }
+            }
             List<Manifest.Part> parts = new ArrayList<>();
             for (DeltaSender.Source source : sources) {
                 parts.add(writer.store(source));
@@ -89,6 +107,23 @@ final class VmBackup implements GuestSupply.Receiver {
                     stored,
                     Configuration.ofVm(node, plan.spec()).encode(home));
         }
+    }
+
+    /**
+     * Backups to two places must not thaw the guest for each other. Returns false if the other
+     * hangs; the guest has then resumed by itself.
+     */
+    private boolean awaitTurn(Set<String> frozen, BackupJob job)
+            throws IOException, InterruptedException {
+        long end = System.nanoTime() + TURN.toNanos();
+        while (!frozen.add(vm.id())) {
+            if (System.nanoTime() - end > 0) {
+                return false;
+            }
+            job.beat();
+            Thread.sleep(POLL);
+        }
+        return true;
     }
 
     /** A capture reads a stopped VM's disks without a lock, and another VM may have one of them. */
@@ -153,11 +188,18 @@ final class VmBackup implements GuestSupply.Receiver {
                     new Manifest.Folder(
                             each.getKey().name(),
                             each.getKey().labels(),
-                            each.getValue().finish()));
+                            each.getValue().finish(),
+                            true));
         }
         Map<String, Path> contents = new TreeMap<>();
         plan.contents().forEach((name, content) -> contents.put(name, content.file()));
         VmSpec spec = GuestSupply.supplyTo(this, home, plan.spec(), plan.needsImage());
+        Map<String, Instant> created = new TreeMap<>();
+        for (String name : DiskVolumes.allLocalNames(plan.spec(), home)) {
+            if (VolumeStore.of(home).find(name) instanceof VolumeInfo volume) {
+                created.put(name, volume.created());
+            }
+        }
         return new Manifest.Vm(
                 vm.title(),
                 plan.metadata(),
@@ -165,7 +207,8 @@ final class VmBackup implements GuestSupply.Receiver {
                 parts,
                 volumes,
                 store(contents),
-                supplies);
+                supplies,
+                created);
     }
 
     private Map<String, Manifest.Fixed> store(Map<String, Path> files) throws IOException {

@@ -2,27 +2,34 @@ package io.queztl.cluster.backup;
 
 import io.queztl.api.Node;
 import io.queztl.api.VmDefinition;
-import io.queztl.api.resource.VolumeInfo;
-import io.queztl.api.spec.DiskVolumes;
+import io.queztl.api.VmInfo;
+import io.queztl.api.backup.RestoreRequest;
+import io.queztl.api.resource.NetworkRequest;
 import io.queztl.api.spec.PlacementSpec;
+import io.queztl.api.spec.PublishedPorts;
+import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
-import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
+import io.queztl.base.json.Json;
 import io.queztl.cluster.checkpoint.CheckpointPlan;
 import io.queztl.cluster.content.ContentReceiver;
 import io.queztl.cluster.content.FileNames;
 import io.queztl.cluster.content.GuestPart;
 import io.queztl.cluster.migration.FolderSurvey;
+import io.queztl.cluster.state.ClusterState;
+import io.queztl.cluster.state.NetworkChange;
+import io.queztl.cluster.state.VmRecord;
 import io.queztl.guests.oci.RootDisk;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.linux.DataMap;
 import io.queztl.linux.DurableFiles;
 import io.queztl.node.VmDamage;
 import io.queztl.node.VmRegistry;
+import io.queztl.store.backup.ChunkStream;
 import io.queztl.store.backup.DamagedBackupException;
 import io.queztl.store.backup.Manifest;
 import io.queztl.store.backup.Repository;
@@ -30,67 +37,82 @@ import io.queztl.store.backup.StreamReader;
 import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.PartFile;
 import io.queztl.store.cluster.MemberFile;
+import io.queztl.store.network.Reservation;
+import io.queztl.store.vm.LogMarks;
+import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmMetadata;
 import io.queztl.store.vm.VmStore;
-import io.queztl.store.volume.VolumeStore;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.time.Instant;
-import java.util.HashSet;
-import java.util.LinkedHashMap;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Creates a stopped VM from a backup. All data is first written to work folders, so damage or a
- * full disk leaves no part of the VM. Nothing that the node has is overwritten.
- */
+/** One VM of a {@link Restore}: it is planned, staged in a work folder, and then published. */
 final class VmRestore implements AutoCloseable {
     private final Node node;
     private final Home home;
     private final Repository repository;
+    private final Chosen chosen;
     private final Manifest.Vm backup;
     private final Consumer<String> warnings;
-    private final SpecNames spec;
+    private final JsonEdit spec;
     private final VmStore vms;
-    private final VolumeStore volumes;
-    private final Map<String, VolumeStore.Draft> drafts = new LinkedHashMap<>();
+    private final String name;
+    private final @Nullable String suffix;
+    private final List<NetworkRequest> networks;
+
+    /** Whether it must be able to run beside its original; see {@link Copies}. */
+    private final boolean copy;
+
+    /** The names of its volumes on this node, by those in the backup. */
+    private final Map<String, String> volumes = new TreeMap<>();
+
     private final Path work;
     private final StoredVm staged;
 
     /** Where the disk of {@code --persist} goes. */
     private @Nullable Path persistent;
 
-    /**
-     * @param node reaches the whole cluster
-     */
     VmRestore(
             Node node,
             Home home,
             Repository repository,
-            Manifest.Vm backup,
+            Chosen chosen,
+            RestoreRequest request,
             Consumer<String> warnings)
             throws IOException {
         this.node = node;
         this.home = home;
         this.repository = repository;
-        this.backup = backup;
+        this.chosen = chosen;
         this.warnings = warnings;
-        spec = new SpecNames(backup.spec());
+        backup = chosen.vm();
+        suffix = request.suffix();
+        name =
+                Objects.requireNonNullElse(
+                        request.name(), backup.name() + Objects.toString(suffix, ""));
+        copy =
+                suffix != null
+                        || (!name.equals(backup.name())
+                                && (exists(node, backup.name())
+                                        || node.find(chosen.manifest().id()) != null));
+        networks = Configuration.decode(chosen.manifest().configuration(), home).networks();
+        spec = new JsonEdit(backup.spec());
         vms = VmStore.of(home);
-        volumes = VolumeStore.of(home);
         work = vms.workFolder();
         staged = new StoredVm(VmStore.newId(), null, work);
     }
@@ -100,18 +122,93 @@ final class VmRestore implements AutoCloseable {
         return staged.id();
     }
 
-    /** Reads and checks all data. */
-    void stage() throws IOException {
-        for (String path : backup.contents().keySet()) {
-            requireValid(FolderSurvey.isCopied(path));
+    String name() {
+        return name;
+    }
+
+    private static boolean exists(Node node, String vm) {
+        return node.find(vm) instanceof VmInfo other && other.name().equals(vm);
+    }
+
+    private void requireFreeName() {
+        VmStore.checkName(name);
+        if (exists(node, name)) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "there is a VM '%s' already; choose another name with --name or --suffix."
+                            .formatted(name));
         }
-        write(backup.contents(), work);
+    }
+
+    static VmSpec read(JsonEdit spec, Home home) {
+        return VmSpecJson.read(spec.members(), "the description in the backup", home);
+    }
+
+    private VmSpec finalSpec() {
+        return copy ? Copies.of(read(spec, home), backup.name(), suffix) : read(spec, home);
+    }
+
+    /** Refuses what can be refused without reading data; returns about how many bytes it needs. */
+    long plan(VolumeRestore restore) throws IOException {
+        requireFreeName();
+        List<ChunkStream> needed = new ArrayList<>();
+        for (Map.Entry<String, Manifest.Fixed> file : backup.contents().entrySet()) {
+            requireValid(FolderSurvey.isCopied(file.getKey()));
+            needed.add(file.getValue().data());
+        }
+        boolean container = false;
         for (Manifest.Part part : backup.parts()) {
-            write(part);
+            Checkpoint.Target target = part.part().target();
+            requireValid(CheckpointPlan.isValid(target, backup.contents().keySet()));
+            if (target.kind() != Checkpoint.Kind.VOLUME && !isLog(target)) {
+                container |= target.name().equals(VmDamage.CONTAINER);
+                needed.add(part.data());
+            }
         }
-        for (Manifest.Folder folder : backup.folders()) {
-            StreamReader.restoreFolder(
-                    repository, folder.data(), draftVolume(folder.name(), folder.labels(), null));
+        for (ChunkStream data : needed) {
+            repository.requirePresent(data);
+        }
+        for (String volume : backup.volumes()) {
+            volumes.put(
+                    volume, restore.plan(chosen, volume, !name.equals(backup.name()), container));
+        }
+        spec.edit(this::renamedVolume, "devices", "volume");
+        return needed.stream().mapToLong(ChunkStream::bytes).sum();
+    }
+
+    private Object renamedVolume(Object volume) {
+        return volumes.get(volume.toString()) instanceof String other ? other : volume;
+    }
+
+    /** Returns a cluster's state as if the VM had its fixed ports and addresses; or refuses. */
+    ClusterState reserve(ClusterState state, String self) {
+        VmSpec wanted = finalSpec();
+        List<NetworkChange.Address> addresses =
+                wanted.networks().stream()
+                        .filter(each -> each.address() != null)
+                        .filter(each -> state.networks().named().containsKey(each.network()))
+                        .map(each -> new NetworkChange.Address(each.network(), each.address()))
+                        .toList();
+        List<Reservation.Port> ports =
+                PublishedPorts.of(wanted.devices()).stream()
+                        .filter(port -> port.host().getPort() != 0)
+                        .map(port -> Reservation.Port.of(port, self))
+                        .toList();
+        return new NetworkChange.ReserveNetworking(id(), addresses, ports)
+                .apply(state.withVm(id(), new VmRecord(id(), name, self, 0, 0, 0, "", null)));
+    }
+
+    /**
+     * Reads and checks all data, except that of volumes.
+     *
+     * @param all the VMs of its restore
+     */
+    void stage(List<VmRestore> all) throws IOException {
+        write(repository, backup.contents(), work);
+        for (Manifest.Part part : backup.parts()) {
+            if (part.part().target().kind() != Checkpoint.Kind.VOLUME) {
+                write(part);
+            }
         }
         for (Manifest.Supply supply : backup.supplies()) {
             install(supply);
@@ -122,14 +219,19 @@ final class VmRestore implements AutoCloseable {
             Files.delete(root);
             warnings.accept("the VM's disks were in Ceph, and are restored as local disks");
         }
-        if (spec.read(home).guest().persistentDisk() instanceof String name
+        if (read(spec, home).guest().persistentDisk() instanceof String disk
                 && Files.exists(work.resolve(FolderSurvey.PERSISTENT_DISK))) {
+            Predicate<Path> taken =
+                    file ->
+                            Files.exists(file)
+                                    || all.stream().anyMatch(vm -> file.equals(vm.persistent));
             String free =
                     freeName(
                             "persistent disk",
-                            name,
-                            each -> Files.exists(RootDisk.persistentFile(each, home)));
-            spec.rename(name, free, "guest", "persist");
+                            disk,
+                            each -> taken.test(RootDisk.persistentFile(each, home)),
+                            warnings);
+            spec.rename(disk, free, "guest", "persist");
             persistent = RootDisk.persistentFile(free, home);
         }
         if (!MemberFile.exists(home) && !StoredDefinition.placement(staged).isDefault()) {
@@ -137,15 +239,49 @@ final class VmRestore implements AutoCloseable {
             warnings.accept(
                     "this node is in no cluster, so the VM loses --ha and its rules of placement");
         }
+        for (VmRestore vm : all) {
+            spec.rename(
+                    vm.chosen.manifest().id(), vm.id(), "guest", "surroundings", "relay", "ports");
+        }
+        if (Files.exists(work.resolve(VmDamage.CONTAINER))) {
+            editContainer(work.resolve(VmDamage.CONTAINER), all);
+        }
     }
 
-    private static void requireValid(boolean valid) throws IOException {
+    /** Makes the request of a Docker client agree with the VM's description. */
+    private void editContainer(Path file, List<VmRestore> all) throws IOException {
+        JsonEdit container = new JsonEdit(Files.readString(file));
+        container.edit(this::renamedVolume, "Mounts", "Source");
+        container.edit(this::renamedVolume, "HostConfig", "Mounts", "Source");
+        container.edit(
+                bind -> {
+                    String[] parts = bind.toString().split(":", 2);
+                    return parts.length < 2 ? bind : renamedVolume(parts[0]) + ":" + parts[1];
+                },
+                "HostConfig",
+                "Binds");
+        for (VmRestore vm : all) {
+            container.rename(
+                    "container:" + vm.chosen.manifest().id(),
+                    "container:" + vm.id(),
+                    "HostConfig",
+                    "NetworkMode");
+        }
+        if (copy) {
+            Copies.edit(container, read(spec, home).networks(), suffix);
+        }
+        DurableFiles.write(file, Json.write(container.members()) + "\n");
+    }
+
+    static void requireValid(boolean valid) throws IOException {
         if (!valid) {
             throw new DamagedBackupException("it has a file with an invalid name or kind");
         }
     }
 
-    private void write(Map<String, Manifest.Fixed> files, Path folder) throws IOException {
+    /** Restores unchanging files into a folder. */
+    static void write(Repository repository, Map<String, Manifest.Fixed> files, Path folder)
+            throws IOException {
         for (Map.Entry<String, Manifest.Fixed> each : files.entrySet()) {
             requireValid(FileNames.isPlain(each.getKey()));
             Manifest.Fixed fixed = each.getValue();
@@ -169,19 +305,27 @@ final class VmRestore implements AutoCloseable {
         }
     }
 
+    private boolean isLog(Checkpoint.Target target) {
+        return target.kind() == Checkpoint.Kind.FILE
+                && List.of(staged.log(), LogMarks.file(staged.log()), OutputLog.file(staged))
+                        .contains(work.resolve(target.name()));
+    }
+
     private void write(Manifest.Part part) throws IOException {
         Checkpoint.Target target = part.part().target();
-        long size = part.part().size();
-        requireValid(CheckpointPlan.isValid(target, backup.contents().keySet()));
-        Path file =
-                target.kind() == Checkpoint.Kind.VOLUME
-                        ? draftVolume(
-                                        target.name(),
-                                        target.labels(),
-                                        new VolumeInfo.Disk(VolumePaths.DISK, size))
-                                .resolve(VolumePaths.DISK)
-                        : withParents(work.resolve(target.name()));
-        PartFile.write(target, new StreamReader(repository, part.data(), size), file);
+        Path file = withParents(work.resolve(target.name()));
+        try {
+            PartFile.write(
+                    target, new StreamReader(repository, part.data(), part.part().size()), file);
+        } catch (DamagedBackupException e) {
+            if (!isLog(target)) {
+                throw e;
+            }
+            Files.write(file, new byte[0]);
+            warnings.accept(
+                    "'%s' is restored without its %s: %s"
+                            .formatted(name, target.name(), e.getMessage()));
+        }
         DurableFiles.sync(file);
     }
 
@@ -190,40 +334,8 @@ final class VmRestore implements AutoCloseable {
         return file;
     }
 
-    /** Returns the empty folder of a new volume. */
-    private Path draftVolume(
-            String name, Map<String, String> labels, VolumeInfo.@Nullable Disk disk)
-            throws IOException {
-        Set<String> taken = new HashSet<>(drafts.keySet());
-        node.volumes().list().forEach(volume -> taken.add(volume.name()));
-        node.volumes().elsewhere().forEach(volume -> taken.add(volume.name()));
-        if (taken.contains(name)) {
-            if (Files.exists(work.resolve(VmDamage.CONTAINER))) {
-                throw new CommandException(
-                        ErrorCode.CONFLICT,
-                        "cannot restore the Docker container '%s': its volume '%s' exists; rename or delete that first."
-                                .formatted(backup.name(), name));
-            }
-            taken.addAll(DiskVolumes.allLocalNames(spec.read(home), home));
-        }
-        String free = freeName("volume", name, taken::contains);
-        spec.rename(name, free, "devices", "volume");
-        VolumeStore.Draft draft =
-                volumes.draft(
-                        new VolumeInfo(
-                                free,
-                                volumes.folder(free),
-                                Instant.now(),
-                                labels,
-                                null,
-                                disk,
-                                false,
-                                null));
-        drafts.put(free, draft);
-        return Files.createDirectory(draft.data());
-    }
-
-    private String freeName(String kind, String name, Predicate<String> taken) {
+    static String freeName(
+            String kind, String name, Predicate<String> taken, Consumer<String> warnings) {
         String free = name;
         for (int i = 1; taken.test(free); i++) {
             free = "%.48s-restored-%d".formatted(name, i);
@@ -244,33 +356,46 @@ final class VmRestore implements AutoCloseable {
                 new GuestPart(
                         GuestPart.Kind.valueOf(supply.kind()), supply.name(), supply.digest());
         ContentReceiver receiver = new ContentReceiver(home);
-        String name =
+        String local =
                 receiver.find(part) instanceof String known
                         ? known
-                        : receiver.adopt(part, folder -> write(supply.files(), folder));
+                        : receiver.adopt(part, folder -> write(repository, supply.files(), folder));
         switch (part.kind()) {
-            case OWN_KERNEL -> spec.rename(part.name(), name, "guest", "linux", "kernel");
-            case OWN_IMAGE, PULLED_IMAGE -> spec.rename(part.name(), name, "guest", "image");
+            case OWN_KERNEL -> spec.rename(part.name(), local, "guest", "linux", "kernel");
+            case OWN_IMAGE, PULLED_IMAGE -> spec.rename(part.name(), local, "guest", "image");
             case STOCK_KERNEL, FIRMWARE -> {}
         }
     }
 
     /** Makes what is staged a VM, and returns its name. */
-    String publish(String name, VmRegistry registry, Consumer<String> progress)
+    String publish(VmRegistry registry, VolumeRestore restore, Consumer<String> progress)
             throws IOException, InterruptedException {
-        VmMetadata metadata = backup.metadata().in(vms.path(id())).wanted(false);
-        String description = VmSpecJson.write(spec.read(home), home);
+        requireFreeName();
+        Configuration.of(Copies.of(networks, suffix)).apply(node, progress).forEach(warnings);
+        if (copy && suffix == null && Copies.losesNames(read(spec, home))) {
+            warnings.accept(
+                    "'%s' is a copy of '%s', so it has none of its ports, aliases and addresses"
+                            .formatted(name, backup.name()));
+        }
+        VmMetadata saved = backup.metadata();
+        VmMetadata metadata =
+                new VmMetadata(
+                        saved.created(),
+                        vms.path(id()),
+                        saved.restart(),
+                        false,
+                        copy ? Copies.withoutProject(saved.labels()) : saved.labels(),
+                        saved.health());
+        String description = VmSpecJson.write(finalSpec(), home);
         StoredDefinition.write(staged, metadata, description);
         VmDefinition definition = StoredDefinition.read(staged, home).named(name);
-        return registry.run(definition, progress, (_, _) -> create(name, metadata, description));
+        return registry.run(definition, progress, (_, _) -> create(restore, metadata, description));
     }
 
     /** The VM comes last: it must never start without its data. */
-    private String create(String name, VmMetadata metadata, String description) throws IOException {
-        for (VolumeStore.Draft draft : drafts.values()) {
-            DurableFiles.syncFolder(draft.data());
-            draft.publish();
-        }
+    private String create(VolumeRestore restore, VmMetadata metadata, String description)
+            throws IOException {
+        restore.publish(volumes.values());
         if (persistent != null) {
             DurableFiles.move(work.resolve(FolderSurvey.PERSISTENT_DISK), withParents(persistent));
             DurableFiles.sync(persistent); // a move to another file system copies
@@ -298,7 +423,6 @@ final class VmRestore implements AutoCloseable {
 
     @Override
     public void close() {
-        drafts.values().forEach(VolumeStore.Draft::close);
         FileTrees.deleteQuietly(work);
     }
 }

@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
@@ -26,6 +27,7 @@ import org.jspecify.annotations.Nullable;
 public final class BackupWriter implements Closeable {
     private final Repository repository;
     private final String subject;
+    private final @Nullable String schedule;
     private final Precedents earlier = new Precedents();
 
     // Apart, because the next backup reads only the indexes, and other VMs share only fixed files.
@@ -41,14 +43,17 @@ public final class BackupWriter implements Closeable {
      * Begins a backup.
      *
      * @param subject the start of its name
+     * @param schedule the name of the schedule that takes it, if any
      * @param full use nothing of earlier backups
      */
-    public BackupWriter(Repository repository, String subject, boolean full) {
+    public BackupWriter(
+            Repository repository, String subject, @Nullable String schedule, boolean full) {
         this.repository = repository;
         this.subject = subject;
-        data = new PackWriter(repository.storage);
-        indexes = new PackWriter(repository.storage);
-        fixed = new PackWriter(repository.storage);
+        this.schedule = schedule;
+        data = new PackWriter(repository);
+        indexes = new PackWriter(repository);
+        fixed = new PackWriter(repository);
         if (!full) {
             earlier.load(repository, subject);
         }
@@ -140,11 +145,14 @@ public final class BackupWriter implements Closeable {
 
     /** Begins the copy of a folder volume, which is closed with this writer. */
     public FolderCopy folder(String volume, Path folder) throws IOException {
-        ChunkStream old = earlier.folders.getOrDefault(volume, ChunkStream.EMPTY);
-        StreamWriter stream =
-                new StreamWriter(
-                        data, indexes, new StreamReader(repository, old, 0), earlier.retired);
-        folders.add(new FolderCopy(folder, repository, old, stream, data));
+        folders.add(
+                new FolderCopy(
+                        folder,
+                        repository,
+                        earlier.folders.get(volume),
+                        earlier.retired,
+                        data,
+                        indexes));
         return folders.getLast();
     }
 
@@ -168,8 +176,13 @@ public final class BackupWriter implements Closeable {
                     .keySet()
                     .forEach(pack -> sizes.putIfAbsent(pack, earlier.sizes.getOrDefault(pack, 0L)));
         }
-        Manifest manifest = new Manifest(id, taken, state, vm, configuration, sizes, added);
-        String name = Repository.name(subject, taken);
+        Instant time = taken.truncatedTo(ChronoUnit.MILLIS);
+        while (repository.has(Repository.name(subject, time))) {
+            time = time.plusMillis(1);
+        }
+        Manifest manifest =
+                new Manifest(id, time, state, vm, configuration, sizes, added, schedule);
+        String name = Repository.name(subject, time);
         byte[] encoded = manifest.encode();
         Repository.checkManifestSize(name, encoded.length);
         Files.write(repository.storage.draft(name + Repository.MANIFEST), encoded);
@@ -178,15 +191,21 @@ public final class BackupWriter implements Closeable {
         repository.storage.publish(name + Repository.MANIFEST);
         // A pruner that deletes a precedent after this listing sees the new manifest.
         repository.refresh();
-        String damage =
-                repository.names().containsAll(earlier.used)
-                        ? repository.damage(manifest, sizes.keySet())
-                        : "an earlier backup was deleted meanwhile";
-        if (damage != null) {
+        if (repository.damage(manifest, sizes.keySet()) instanceof String damage) {
             repository.storage.delete(List.of(name + Repository.MANIFEST));
             throw new DamagedBackupException(damage);
         }
-        return manifest.info(name, null);
+        if (!earlier.used.stream().allMatch(repository::has)) {
+            // It stays until it has a successor: a retention may have made room for it.
+            repository.doubtful.add(name);
+            throw new DamagedBackupException("an earlier backup was deleted meanwhile");
+        }
+        if (!repository.doubtful.isEmpty()) {
+            repository.storage.delete(
+                    repository.doubtful.stream().map(each -> each + Repository.MANIFEST).toList());
+            repository.doubtful.clear();
+        }
+        return manifest.info(name, null, false);
     }
 
     /** Gives back the space of a backup that has failed; {@link Pruner} frees what remains. */

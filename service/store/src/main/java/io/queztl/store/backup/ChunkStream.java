@@ -12,4 +12,9 @@ import java.util.Map;
 public record ChunkStream(List<Chunk> indexes, Map<String, Long> packs) {
     /** A stream without chunks. */
     public static final ChunkStream EMPTY = new ChunkStream(List.of(), Map.of());
+
+    /** Returns how much data it consists of. */
+    public long bytes() {
+        return packs.values().stream().mapToLong(Long::longValue).sum();
+    }
 }

@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param vm null for a cluster
  * @param configuration networks, and what else the backup has of its cluster, as JSON text
  * @param packs the size of each pack that it uses
+ * @param schedule the name of the schedule that has taken it, if any
  */
 public record Manifest(
         String id,
@@ -29,12 +30,14 @@ public record Manifest(
         @Nullable Vm vm,
         String configuration,
         Map<String, Long> packs,
-        long addedBytes) {
+        long addedBytes,
+        @Nullable String schedule) {
     /**
      * A VM.
      *
      * @param spec its description; paths in its folder are relative
      * @param contents the unchanging files, by their paths in that folder
+     * @param volumesCreated tells its volumes from others of the same names; empty in old backups
      */
     public record Vm(
             String name,
@@ -43,7 +46,18 @@ public record Manifest(
             List<Part> parts,
             List<Folder> folders,
             Map<String, Fixed> contents,
-            List<Supply> supplies) {
+            List<Supply> supplies,
+            Map<String, Instant> volumesCreated) {
+        /** Returns the sorted names of its volumes. */
+        public List<String> volumes() {
+            Stream<String> disks =
+                    parts.stream()
+                            .map(each -> each.part().target())
+                            .filter(target -> target.kind() == Checkpoint.Kind.VOLUME)
+                            .map(Checkpoint.Target::name);
+            return Stream.concat(disks, folders.stream().map(Folder::name)).sorted().toList();
+        }
+
         Stream<ChunkStream> changing() {
             return Stream.concat(
                     parts.stream().map(Part::data), folders.stream().map(Folder::data));
@@ -63,8 +77,13 @@ public record Manifest(
     /** A disk, or a file that changes. */
     public record Part(Checkpoint.Part part, ChunkStream data) {}
 
-    /** A folder volume. */
-    public record Folder(String name, Map<String, String> labels, ChunkStream data) {}
+    /**
+     * A folder volume.
+     *
+     * @param indexed its files can be found without reading their data
+     */
+    public record Folder(
+            String name, Map<String, String> labels, ChunkStream data, boolean indexed) {}
 
     /** A file that does not change. */
     public record Fixed(Content content, long size, boolean executable, ChunkStream data) {}
@@ -76,14 +95,20 @@ public record Manifest(
         return vm == null ? List.of() : vm.streams();
     }
 
-    BackupInfo info(String name, @Nullable String damage) {
-        long bytes =
-                streams().stream()
-                        .flatMap(data -> data.packs().values().stream())
-                        .mapToLong(Long::longValue)
-                        .sum();
+    BackupInfo info(String name, @Nullable String damage, boolean isProtected) {
         return new BackupInfo(
-                name, vm == null ? null : vm.name(), id, taken, state, bytes, addedBytes, damage);
+                name,
+                vm == null ? null : vm.name(),
+                id,
+                taken,
+                state,
+                streams().stream().mapToLong(ChunkStream::bytes).sum(),
+                addedBytes,
+                damage,
+                isProtected,
+                schedule,
+                vm == null ? List.of() : vm.volumes(),
+                vm == null ? Map.of() : vm.metadata().labels());
     }
 
     private static String sum(String json) {

@@ -6,6 +6,7 @@ import java.io.OutputStream;
 import java.nio.file.Files;
 import java.security.SecureRandom;
 import java.time.Instant;
+import java.time.InstantSource;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
@@ -14,20 +15,24 @@ import org.jspecify.annotations.Nullable;
 
 /** Appends chunks to new packs. */
 final class PackWriter implements Closeable {
-    private static final int PACK_BYTES = 128 << 20;
+    /** restic fetches whole packs, also for one file, and takes a second for each. */
+    private static final int PACK_BYTES = 64 << 20;
+
     private static final SecureRandom RANDOM = new SecureRandom();
 
     /** The size of each pack that was begun. */
     final Map<String, Long> sizes = new HashMap<>();
 
     private final Storage storage;
+    private final InstantSource clock;
     private final Deque<String> full = new ArrayDeque<>();
     private @Nullable OutputStream out;
     private String pack = "";
     private int offset;
 
-    PackWriter(Storage storage) {
-        this.storage = storage;
+    PackWriter(Repository repository) {
+        storage = repository.storage;
+        clock = repository.clock;
     }
 
     /** Returns when a pack was begun, which is the start of its id. */
@@ -37,7 +42,7 @@ final class PackWriter implements Closeable {
 
     Chunk append(int number, byte[] data, int length, String hash) throws IOException {
         if (out == null) {
-            pack = "%08x%016x".formatted(Instant.now().getEpochSecond(), RANDOM.nextLong());
+            pack = "%08x%016x".formatted(clock.instant().getEpochSecond(), RANDOM.nextLong());
             offset = 0;
             out = Files.newOutputStream(storage.draft(pack + Repository.PACK));
         }

@@ -3,6 +3,7 @@ package io.queztl.store.backup;
 import io.queztl.linux.Log;
 import io.queztl.store.transfer.Content;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -18,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class Precedents {
     final List<Manifest.Part> parts = new ArrayList<>();
-    final Map<String, ChunkStream> folders = new HashMap<>();
+    final Map<String, Manifest.Folder> folders = new HashMap<>();
 
     /** The size of each of their packs. */
     final Map<String, Long> sizes = new HashMap<>();
@@ -33,10 +34,20 @@ final class Precedents {
 
     private record Found(String backup, ChunkStream data) {}
 
-    /** Reads the last backup of each VM. */
+    /**
+     * Reads the last backup of each VM; one that is dated in the future only if it has no other.
+     */
     void load(Repository repository, String subject) {
         Map<String, String> newest = new TreeMap<>();
-        repository.names().forEach(name -> newest.put(Repository.subject(name), name));
+        Instant now = repository.clock.instant();
+        for (String name : repository.names()) {
+            if (!repository.doubtful.contains(name)) {
+                newest.merge(
+                        Repository.subject(name),
+                        name,
+                        (older, newer) -> Repository.isAfter(newer, now) ? older : newer);
+            }
+        }
         newest.forEach((each, name) -> {
             try {
                 add(repository, name, each.equals(subject));
@@ -69,7 +80,7 @@ final class Precedents {
             vm.parts().stream().filter(part -> intact.test(part.data())).forEach(parts::add);
             vm.folders().stream()
                     .filter(folder -> intact.test(folder.data()))
-                    .forEach(folder -> folders.put(folder.name(), folder.data()));
+                    .forEach(folder -> folders.put(folder.name(), folder));
             Map<String, Long> live = new HashMap<>();
             vm.changing()
                     .forEach(data ->

@@ -1,10 +1,9 @@
 package io.queztl.store.backup;
 
 import io.queztl.api.backup.BackupInfo;
-import io.queztl.api.backup.BackupPlace;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.Home;
+import io.queztl.linux.Log;
 import io.queztl.linux.Reasons;
 import java.io.Closeable;
 import java.io.IOException;
@@ -13,12 +12,15 @@ import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.time.InstantSource;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -27,6 +29,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -39,6 +42,9 @@ public final class Repository implements Closeable {
     /** Marks a pack that new backups must not use. */
     static final String DAMAGED = ".damaged";
 
+    /** Marks a backup that must not be deleted. */
+    static final String PROTECTED = ".protected";
+
     private static final Pattern NAME = Pattern.compile("(\\w[\\w.-]*)-\\d{8}-\\d{6}-\\d{3}");
     private static final DateTimeFormatter TIME =
             DateTimeFormatter.ofPattern("-uuuuMMdd-HHmmss-SSS", Locale.ROOT)
@@ -47,23 +53,27 @@ public final class Repository implements Closeable {
     private static final int OPEN_PACKS = 16;
 
     final Storage storage;
+    final InstantSource clock;
     final Pulse pulse;
-    private final LinkedHashMap<String, FileChannel> open = new LinkedHashMap<>();
-    private final Set<Chunk> verified = new HashSet<>();
-    private Map<String, Long> files = new TreeMap<>();
 
-    /** How a place is opened. */
-    public enum Mode {
-        /** It must exist. */
-        EXISTING,
-        /** It is created if it does not exist. */
-        CREATE,
-        /** It must exist, and nothing is read from Queztl's cache. */
-        VERIFY
+    /** The backups that were committed through this instance, but may be about to lose data. */
+    final Set<String> doubtful = new HashSet<>();
+
+    private final LinkedHashMap<String, FileChannel> open = new LinkedHashMap<>();
+    private Map<String, Long> files = new TreeMap<>();
+    private List<String> unreadable = List.of();
+
+    /** Looks for damage in a backup. */
+    @FunctionalInterface
+    interface Check {
+        /** Returns or throws the reason; null if there is none. */
+        @Nullable String damage(Manifest manifest) throws IOException;
     }
 
-    Repository(Storage storage, Pulse pulse) throws IOException {
+    /** Lists a place. Its storage is closed with this object, or at once if that fails. */
+    public Repository(Storage storage, InstantSource clock, Pulse pulse) throws IOException {
         this.storage = storage;
+        this.clock = clock;
         this.pulse = pulse;
         try {
             refresh();
@@ -73,19 +83,16 @@ public final class Repository implements Closeable {
         }
     }
 
-    /** Opens and lists a place. */
-    public static Repository open(BackupPlace place, Home home, Mode mode, Pulse pulse)
-            throws IOException {
-        return new Repository(
-                place.repository() == null
-                        ? new FolderStorage(Path.of(place.location()), mode == Mode.CREATE)
-                        : new ResticStorage(place, home, mode, pulse),
-                pulse);
-    }
-
     /** Lists the place again. */
     public void refresh() throws IOException {
-        files = storage.list();
+        Storage.Listing listing = storage.list();
+        files = new TreeMap<>(listing.files());
+        unreadable = listing.unreadable();
+    }
+
+    /** Returns what the listing could not read, so that any file may be missing from it. */
+    public List<String> unreadable() {
+        return unreadable;
     }
 
     /** Returns the sorted names of the files with a suffix, without it. */
@@ -104,22 +111,117 @@ public final class Repository implements Closeable {
         return subject + TIME.format(taken);
     }
 
-    static String subject(String name) {
+    /** Returns the start of a backup's name: that of its VM, or {@code cluster}. */
+    public static String subject(String name) {
         return NAME.matcher(name).replaceFirst("$1");
     }
 
-    /** Throws a {@link CommandException} unless a backup exists. */
+    /** Returns whether a backup's name has a later time than this. */
+    public static boolean isAfter(String name, Instant time) {
+        return name.compareTo(name(subject(name), time)) > 0;
+    }
+
+    /** Returns whether a backup is listed. */
+    public boolean has(String name) {
+        return NAME.matcher(name).matches() && files.containsKey(name + MANIFEST);
+    }
+
+    /** Returns whether a backup is known not to exist. */
+    boolean isGone(String name) {
+        return !has(name) && unreadable.isEmpty();
+    }
+
+    /** Throws a {@link CommandException} unless a backup is listed. */
     public void require(String name) {
-        if (!NAME.matcher(name).matches() || !files.containsKey(name + MANIFEST)) {
+        if (isGone(name)) {
             throw new CommandException(
                     ErrorCode.NOT_FOUND,
                     "there is no backup '%s' in that place; 'queztl backup ls' lists them."
                             .formatted(name));
         }
+        if (!has(name)) {
+            throw new CommandException(
+                    ErrorCode.BAD_IMAGE,
+                    "cannot find backup '%s': %s cannot be read; try again, or repair the place."
+                            .formatted(name, String.join(", ", unreadable)));
+        }
+    }
+
+    /** Durably stores a small file, unless it is listed. */
+    void add(String file, String text) throws IOException {
+        if (!files.containsKey(file)) {
+            Files.writeString(storage.draft(file), text);
+            try {
+                storage.publish(file);
+            } catch (FileAlreadyExistsException e) {
+                Log.debug(Repository.class, "a file that another process has just added", e);
+            }
+            files.put(file, Storage.UNKNOWN_SIZE);
+        }
+    }
+
+    /** Keeps backups from being deleted until this object is closed, if the place is writable. */
+    public void hold(List<String> names, Consumer<String> warnings) throws IOException {
+        names.forEach(this::require);
+        try {
+            for (String name : names) {
+                storage.markRead(name);
+            }
+        } catch (IOException e) {
+            pulse.beat();
+            warnings.accept(
+                    "cannot write to the place, so a retention could delete what is being read: "
+                            + Reasons.of(e));
+        }
+        refresh();
+        names.forEach(this::require);
+    }
+
+    /** Keeps backups from being deleted until {@link #unprotect}. */
+    public void protect(List<String> names) throws IOException {
+        names.forEach(this::require);
+        for (String name : names) {
+            add(name + PROTECTED, name + "\n");
+        }
+        refresh();
+        storage.delete(names.stream().filter(this::isGone).map(name -> name + PROTECTED).toList());
+        names.forEach(this::require);
+    }
+
+    /** Lets backups be deleted again, also if a killed reader has left its mark. */
+    public void unprotect(List<String> names) throws IOException {
+        Set<String> read = storage.beingRead();
+        names.stream()
+                .filter(name -> !isProtected(name) && !read.contains(name))
+                .forEach(this::require);
+        for (String name : names) {
+            storage.forgetReaders(name);
+        }
+        storage.delete(names.stream().map(name -> name + PROTECTED).toList());
+    }
+
+    boolean isProtected(String name) {
+        return files.containsKey(name + PROTECTED);
+    }
+
+    boolean isMarked(String pack) {
+        return files.containsKey(pack + DAMAGED);
+    }
+
+    /** Fails if the listing shows that some data cannot be read. */
+    public void requirePresent(ChunkStream data) throws DamagedBackupException {
+        for (String pack : data.packs().keySet()) {
+            if (!files.containsKey(pack + PACK)) {
+                throw new DamagedBackupException(pack + PACK + " is missing");
+            }
+        }
     }
 
     String text(String name) throws IOException {
-        require(name);
+        pulse.beat();
+        if (!has(name)) {
+            throw new NoSuchFileException(name + MANIFEST);
+        }
         Path file = storage.fetch(name + MANIFEST);
         long bytes = Files.size(file);
         checkManifestSize(name, bytes);
@@ -152,7 +254,7 @@ public final class Repository implements Closeable {
             if (size == null) {
                 return pack + PACK + " is missing";
             }
-            if (files.containsKey(pack + DAMAGED)
+            if (isMarked(pack)
                     || size != Storage.UNKNOWN_SIZE && !size.equals(backup.packs().get(pack))) {
                 return pack + PACK + " is damaged";
             }
@@ -161,57 +263,46 @@ public final class Repository implements Closeable {
     }
 
     /**
-     * Describes a backup, which may be damaged.
-     *
-     * @param verify read all its data, except what an earlier call has found intact
+     * Describes all backups, with the damage that is known without reading their data, and then
+     * what the listing could not read.
      */
-    public BackupInfo describe(String name, boolean verify) throws IOException {
+    public List<BackupInfo> list() throws IOException {
+        Check listed = manifest -> damage(manifest, manifest.packs().keySet());
+        List<BackupInfo> first = new ArrayList<>();
+        for (String name : names()) {
+            first.add(describe(name, listed));
+        }
+        if (first.stream().anyMatch(each -> each.damaged() != null)) {
+            refresh(); // a backup that is being written or deleted looks damaged for a moment
+        }
+        List<BackupInfo> all = new ArrayList<>();
+        for (BackupInfo each : first) {
+            if (!isGone(each.name())) {
+                all.add(each.damaged() == null ? each : describe(each.name(), listed));
+            }
+        }
+        all.addAll(describeUnreadable());
+        return all;
+    }
+
+    List<BackupInfo> describeUnreadable() {
+        return unreadable.stream()
+                .map(name -> BackupInfo.unreadable(name, "it cannot be read", false))
+                .toList();
+    }
+
+    /** Describes a backup, which may be damaged. */
+    BackupInfo describe(String name, Check check) throws IOException {
         Manifest manifest = null;
         try {
             manifest = manifest(name);
-            if (!verify) {
-                return manifest.info(name, damage(manifest, manifest.packs().keySet()));
-            }
-            verify(manifest);
-            return manifest.info(name, null);
+            return manifest.info(name, check.damage(manifest), isProtected(name));
         } catch (IOException e) {
             pulse.beat(); // a cancellation is no damage
-            String reason = Reasons.of(e);
             return manifest == null
-                    ? new BackupInfo(name, null, null, null, null, 0, 0, reason)
-                    : manifest.info(name, reason);
+                    ? BackupInfo.unreadable(name, Reasons.of(e), isProtected(name))
+                    : manifest.info(name, Reasons.of(e), isProtected(name));
         }
-    }
-
-    /** Continues after damage, so that all damaged packs get their marks. */
-    private void verify(Manifest manifest) throws IOException {
-        Map<String, IOException> failures = new LinkedHashMap<>();
-        for (Chunk index :
-                manifest.streams().stream().flatMap(data -> data.indexes().stream()).toList()) {
-            if (!verified.contains(index) && isIntact(index, failures)) {
-                boolean intact = true;
-                for (Chunk chunk : entries(index).values()) {
-                    intact &= isIntact(chunk, failures);
-                }
-                if (intact) {
-                    verified.add(index);
-                }
-            }
-        }
-        if (!failures.isEmpty()) {
-            throw failures.values().iterator().next();
-        }
-    }
-
-    private boolean isIntact(Chunk chunk, Map<String, IOException> failures) throws IOException {
-        try {
-            if (!failures.containsKey(chunk.pack())) {
-                read(chunk);
-            }
-        } catch (DamagedBackupException e) {
-            failures.put(chunk.pack(), e);
-        }
-        return !failures.containsKey(chunk.pack());
     }
 
     /** Reads an index; returns its entries by their numbers. */
@@ -261,14 +352,11 @@ public final class Repository implements Closeable {
 
     private DamagedBackupException damaged(Chunk chunk, String how) {
         DamagedBackupException damage = new DamagedBackupException(chunk.pack() + PACK + " " + how);
-        String mark = chunk.pack() + DAMAGED;
-        if (files.putIfAbsent(mark, Storage.UNKNOWN_SIZE) == null) {
-            try {
-                Files.writeString(storage.draft(mark), how + "\n");
-                storage.publish(mark);
-            } catch (IOException e) {
-                damage.addSuppressed(e); // the place may be read-only
-            }
+        try {
+            add(chunk.pack() + DAMAGED, how + "\n");
+        } catch (IOException e) {
+            damage.addSuppressed(e); // the place may be read-only
+            files.put(chunk.pack() + DAMAGED, Storage.UNKNOWN_SIZE);
         }
         return damage;
     }

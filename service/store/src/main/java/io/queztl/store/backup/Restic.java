@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Runs the program restic, 0.14 or later, on one repository. */
 final class Restic {
-    /** How long a command is repeated while another has locked the repository. */
+    /** How long a command is at most repeated while another has locked the repository. */
     private static final Duration LOCK_WAIT = Duration.ofMinutes(30);
 
     private static final Duration LOCK_POLL = Duration.ofSeconds(2);
@@ -30,7 +30,10 @@ final class Restic {
     private final Path work;
     private final Pulse pulse;
 
-    Restic(BackupPlace place, Home node, Path work, Pulse pulse) {
+    /**
+     * @param cached whether restic may use what it has cached before
+     */
+    Restic(BackupPlace place, Home node, Path work, boolean cached, Pulse pulse) {
         Map<String, String> variables = new HashMap<>(node.environment());
         if (!place.variables().isEmpty()) {
             variables.keySet().removeIf(BackupPlace::isForRestic);
@@ -38,6 +41,9 @@ final class Restic {
         }
         variables.remove("RESTIC_REPOSITORY_FILE");
         variables.put("RESTIC_REPOSITORY", Objects.requireNonNull(place.repository()));
+        if (!cached) {
+            variables.put("RESTIC_CACHE_DIR", work.resolve("cache").toString());
+        }
         home = new Home(variables);
         this.work = work;
         this.pulse = pulse;
@@ -61,7 +67,7 @@ final class Restic {
      *     data
      */
     Path run(Duration limit, @Nullable Path input, List<String> arguments) throws IOException {
-        long end = System.nanoTime() + LOCK_WAIT.toNanos();
+        long end = System.nanoTime() + Math.min(LOCK_WAIT.toNanos(), limit.toNanos());
         try {
             while (attempt(limit, input, arguments) instanceof String failure) {
                 if (!failure.contains("already locked") || System.nanoTime() - end > 0) {
@@ -76,6 +82,11 @@ final class Restic {
             Thread.currentThread().interrupt();
             throw new InterruptedIOException("interrupted while waiting for restic");
         }
+    }
+
+    /** Returns whether the last command has printed anything besides its output. */
+    boolean hasWarned() throws IOException {
+        return Files.size(work.resolve("errors")) > 0;
     }
 
     /** Returns why the command has failed; null if it has not. */

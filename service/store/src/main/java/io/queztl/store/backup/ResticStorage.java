@@ -10,18 +10,29 @@ import io.queztl.base.json.Json;
 import io.queztl.base.json.JsonObject;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.ForeignErrors;
+import io.queztl.linux.Log;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.regex.MatchResult;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Backups in a repository of restic: each file is a snapshot with the tag {@code queztl}. */
@@ -29,7 +40,16 @@ final class ResticStorage implements Storage {
     private static final Duration QUERY = Duration.ofMinutes(5);
     private static final Duration TRANSFER = Duration.ofHours(2);
     private static final Duration PRUNE = Duration.ofHours(24);
-    private static final String TAG = "--tag=queztl";
+
+    /** A reader does without its mark rather than wait for long; the place may be read-only. */
+    private static final Duration MARK = Duration.ofMinutes(1);
+
+    private static final String TAG = "queztl";
+    private static final Pattern ID = Pattern.compile("[0-9a-f]{64}");
+
+    /** A reader's mark: the backup, seconds since 1970, and a random number. */
+    private static final Pattern READER = Pattern.compile("(.+)\\.(\\d{1,12})-\\w+\\.reading");
+
     private static final int IDS_PER_COMMAND = 1000;
 
     /** Fetched packs stay within this size, and leave the next one free. */
@@ -41,62 +61,111 @@ final class ResticStorage implements Storage {
     private final Path manifests;
 
     private final Restic restic;
-    private final Map<String, String> snapshots = new HashMap<>();
+
+    /** Removes this instance's marks, also after a cancellation. */
+    private final Restic closer;
+
+    private final InstantSource clock;
+
+    /** By the file's name. Two processes can publish the same mark. */
+    private final Map<String, List<String>> snapshots = new HashMap<>();
 
     /** The least recently used first. */
     private final LinkedHashSet<Path> fetched = new LinkedHashSet<>();
 
-    private boolean create;
+    private final List<String> reading = new ArrayList<>();
 
-    ResticStorage(BackupPlace place, Home home, Repository.Mode mode, Pulse pulse)
+    ResticStorage(BackupPlace place, Home home, boolean uncached, InstantSource clock, Pulse pulse)
             throws IOException {
+        this.clock = clock;
         Path cache = DataFolder.createPrivate(CacheFolder.of(home).root().resolve("backups"));
         work = WorkFolder.make(cache, ".new-");
-        manifests = mode == Repository.Mode.VERIFY ? work : cache;
-        create = mode == Repository.Mode.CREATE;
-        restic = new Restic(place, home, work, pulse);
+        manifests = uncached ? work : cache;
+        restic = new Restic(place, home, work, !uncached, pulse);
+        closer = new Restic(place, home, work, !uncached, () -> {});
     }
 
-    @Override
-    public Map<String, Long> list() throws IOException {
+    /** restic takes no lock for this, and two hosts that do it together ruin the repository. */
+    void create() throws IOException {
         restic.requireUsable();
-        Map<String, Long> sizes = new TreeMap<>();
-        snapshots.clear();
-        for (Object each : listSnapshots()) {
-            JsonObject snapshot = JsonObject.of(each);
-            String path = String.join("", snapshot.texts("paths"));
-            if (snapshot.text("id").matches("[0-9a-f]{64}")) {
-                String name = path.substring(path.lastIndexOf('/') + 1);
-                snapshots.put(name, snapshot.text("id"));
-                sizes.put(name, UNKNOWN_SIZE);
+        restic.run(QUERY, null, List.of("init"));
+        if (ids("keys").size() != 1) {
+            throw new IOException(
+                    "another host has created the repository at the same time, which ruins it; empty it, and run 'queztl backup init' once");
+        }
+    }
+
+    private Set<String> ids(String kind) throws IOException {
+        return Files.readAllLines(restic.run(QUERY, null, List.of("list", "--no-lock", kind)))
+                .stream()
+                .filter(ID.asMatchPredicate())
+                .collect(Collectors.toCollection(TreeSet::new));
+    }
+
+    /**
+     * restic leaves out the snapshots that it cannot load, or all if its listing fails, and still
+     * succeeds. It does warn then, but also of harmless things, such as a snapshot that has just
+     * been deleted.
+     */
+    @Override
+    public Listing list() throws IOException {
+        restic.requireUsable();
+        Set<String> unreadable = new TreeSet<>();
+        loadSnapshots();
+        if (restic.hasWarned()) {
+            unreadable.addAll(ids("snapshots"));
+            unreadable.removeAll(loadSnapshots());
+            if (!unreadable.isEmpty()) {
+                unreadable.retainAll(ids("snapshots"));
             }
         }
-        return sizes;
+        Map<String, Long> sizes = new TreeMap<>();
+        snapshots.keySet().forEach(name -> sizes.put(name, UNKNOWN_SIZE));
+        return new Listing(
+                sizes, unreadable.stream().map("restic-snapshot-%.8s"::formatted).toList());
+    }
+
+    /** Returns the ids of all that restic has loaded, also of those that are not Queztl's. */
+    private Set<String> loadSnapshots() throws IOException {
+        Set<String> loaded = new HashSet<>();
+        List<?> all = listSnapshots();
+        snapshots.clear();
+        for (Object each : all) {
+            JsonObject snapshot = JsonObject.of(each);
+            String id = snapshot.text("id");
+            String path = String.join("", snapshot.texts("paths"));
+            loaded.add(id);
+            if (ID.matcher(id).matches() && snapshot.texts("tags").contains(TAG)) {
+                String name = path.substring(path.lastIndexOf('/') + 1);
+                snapshots.computeIfAbsent(name, _ -> new ArrayList<>()).add(id);
+            }
+        }
+        return loaded;
     }
 
     private List<?> listSnapshots() throws IOException {
         try {
-            Path output = restic.run(QUERY, null, List.of("snapshots", "--no-lock", "--json", TAG));
-            return Json.parse(Files.readString(output)) instanceof List<?> all ? all : List.of();
+            Path output = restic.run(QUERY, null, List.of("snapshots", "--no-lock", "--json"));
+            return switch (Json.parse(Files.readString(output))) {
+                case null -> List.of();
+                case List<?> all -> all;
+                default -> throw new IOException("restic's list of snapshots is no array");
+            };
         } catch (Json.SyntaxException e) {
             throw new IOException("restic's list of snapshots is invalid", e);
         } catch (IOException e) {
-            if (!create || !ForeignErrors.isMissingResticRepository(e)) {
-                throw e;
-            }
-            restic.run(QUERY, null, List.of("init"));
-            return List.of();
-        } finally {
-            create = false;
+            throw ForeignErrors.isMissingResticRepository(e)
+                    ? new MissingPlaceException(Reasons.of(e))
+                    : e;
         }
     }
 
     @Override
     public Path fetch(String name) throws IOException {
-        String id = snapshots.get(name);
-        if (id == null) {
+        if (!(snapshots.get(name) instanceof List<String> ids)) {
             throw new NoSuchFileException(name);
         }
+        String id = ids.getFirst();
         boolean manifest = name.endsWith(Repository.MANIFEST);
         Path file = (manifest ? manifests : work).resolve(id);
         if (!Files.exists(file)) {
@@ -132,30 +201,50 @@ final class ResticStorage implements Storage {
 
     @Override
     public void publish(String name) throws IOException {
+        publish(name, TRANSFER);
+    }
+
+    private void publish(String name, Duration limit) throws IOException {
         restic.run(
-                TRANSFER,
+                limit,
                 draft(name),
-                List.of("backup", TAG, "--host=queztl", "--stdin", "--stdin-filename=" + name));
+                List.of(
+                        "backup",
+                        "--tag=" + TAG,
+                        "--host=queztl",
+                        "--stdin",
+                        "--stdin-filename=" + name));
         Files.delete(draft(name));
     }
 
     @Override
     public void delete(Collection<String> names) throws IOException {
+        forget(names, restic, TRANSFER);
+    }
+
+    private void forget(Collection<String> names, Restic program, Duration limit)
+            throws IOException {
         List<String> ids =
-                names.stream().flatMap(name -> Stream.ofNullable(snapshots.get(name))).toList();
+                names.stream()
+                        .flatMap(name -> snapshots.getOrDefault(name, List.of()).stream())
+                        .toList();
         for (int i = 0; i < ids.size(); i += IDS_PER_COMMAND) {
             List<String> command = new ArrayList<>(List.of("forget"));
             command.addAll(ids.subList(i, Math.min(ids.size(), i + IDS_PER_COMMAND)));
-            restic.run(TRANSFER, null, command);
+            program.run(limit, null, command);
         }
         for (String id : ids) {
             Files.deleteIfExists(manifests.resolve(id));
         }
     }
 
+    /** restic moves data when it prunes, which would fail a reader; the next call catches up. */
     @Override
     public void reclaim() throws IOException {
-        restic.run(PRUNE, null, List.of("prune"));
+        if (beingRead().isEmpty()) {
+            delete(readers().map(MatchResult::group).toList());
+            restic.run(PRUNE, null, List.of("prune"));
+        }
     }
 
     @Override
@@ -164,7 +253,51 @@ final class ResticStorage implements Storage {
     }
 
     @Override
+    public void markRead(String backup) throws IOException {
+        String name =
+                "%s.%d-%x.reading"
+                        .formatted(
+                                backup,
+                                clock.instant().getEpochSecond(),
+                                ThreadLocalRandom.current().nextLong());
+        Files.writeString(draft(name), backup + "\n");
+        publish(name, MARK);
+        reading.add(name);
+    }
+
+    private Stream<Matcher> readers() {
+        return snapshots.keySet().stream().map(READER::matcher).filter(Matcher::matches);
+    }
+
+    @Override
+    public Set<String> beingRead() {
+        long limit = clock.instant().minus(Pruner.ABANDONED).getEpochSecond();
+        return readers()
+                .filter(mark -> Long.parseLong(mark.group(2)) > limit)
+                .map(mark -> mark.group(1))
+                .collect(Collectors.toSet());
+    }
+
+    @Override
+    public void forgetReaders(String backup) throws IOException {
+        delete(
+                readers()
+                        .filter(mark -> mark.group(1).equals(backup))
+                        .map(MatchResult::group)
+                        .toList());
+    }
+
+    @Override
     public void close() {
+        try {
+            forget(reading, closer, MARK);
+        } catch (IOException e) {
+            Log.warn(
+                    ResticStorage.class,
+                    "cannot remove the marks " + reading,
+                    e,
+                    "those backups stay for a week; 'queztl backup unprotect' releases them");
+        }
         FileTrees.deleteQuietly(work);
     }
 }

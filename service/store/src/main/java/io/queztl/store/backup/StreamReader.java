@@ -6,8 +6,10 @@ import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -34,15 +36,23 @@ public final class StreamReader implements DiskUnits {
         try (TreeReceiver receiver = TreeReceiver.ofTree(folder)) {
             for (Chunk index : data.indexes()) {
                 for (Chunk chunk : repository.entries(index).values()) {
-                    DataInputStream messages =
-                            new DataInputStream(new ByteArrayInputStream(repository.read(chunk)));
-                    while (messages.available() > 0) {
-                        receiver.receive(messages.readNBytes(Math.max(0, messages.readInt())));
+                    for (byte[] message : messages(repository.read(chunk))) {
+                        receiver.receive(message);
                     }
                 }
             }
             receiver.sync();
         }
+    }
+
+    /** Splits a chunk of a folder volume. */
+    static List<byte[]> messages(byte[] chunk) throws IOException {
+        List<byte[]> messages = new ArrayList<>();
+        DataInputStream in = new DataInputStream(new ByteArrayInputStream(chunk));
+        while (in.available() > 0) {
+            messages.add(in.readNBytes(Math.max(0, in.readInt())));
+        }
+        return messages;
     }
 
     @Nullable Chunk index(int number) {

@@ -14,7 +14,7 @@ import java.nio.charset.StandardCharsets;
  * @param second see {@link Kind}
  * @param data see {@link Kind}
  */
-record TreeMessage(Kind kind, String path, long first, long second, ByteBuffer data) {
+public record TreeMessage(Kind kind, String path, long first, long second, ByteBuffer data) {
     /** The most file data in one message, and the unit in which changes are found. */
     static final int BLOCK = 32 << 10;
 
@@ -24,7 +24,7 @@ record TreeMessage(Kind kind, String path, long first, long second, ByteBuffer d
     private static final int HEADER = 19;
 
     /** The kinds of change. A kind's position is its number in the format. */
-    enum Kind {
+    public enum Kind {
         /** Deletes a path and all below it. */
         REMOVE,
         /** Creates an empty folder in place of what has the path. */
@@ -52,7 +52,8 @@ record TreeMessage(Kind kind, String path, long first, long second, ByteBuffer d
         private static final Kind[] ALL = values();
     }
 
-    static TreeMessage of(Kind kind, String path, long first, long second) {
+    /** Returns one without data. */
+    public static TreeMessage of(Kind kind, String path, long first, long second) {
         return new TreeMessage(kind, path, first, second, ByteBuffer.allocate(0));
     }
 
@@ -61,11 +62,12 @@ record TreeMessage(Kind kind, String path, long first, long second, ByteBuffer d
     }
 
     /** Returns the data, one character per byte. */
-    String text() {
+    public String text() {
         return StandardCharsets.ISO_8859_1.decode(data.duplicate()).toString();
     }
 
-    void send(TreeSink out) throws IOException {
+    /** Encodes and sends it. */
+    public void send(TreeSink out) throws IOException {
         int length = HEADER + path.length() + data.remaining();
         if (length > MAX_BYTES) {
             throw new IOException("the extended attribute %s is too long".formatted(path));
@@ -76,7 +78,8 @@ record TreeMessage(Kind kind, String path, long first, long second, ByteBuffer d
         out.send(bytes.put(data.duplicate()).array());
     }
 
-    static TreeMessage decode(byte[] message) throws IOException {
+    /** Decodes one, which keeps the array for its data. */
+    public static TreeMessage decode(byte[] message) throws IOException {
         ByteBuffer bytes = ByteBuffer.wrap(message);
         try {
             int kind = Byte.toUnsignedInt(bytes.get());

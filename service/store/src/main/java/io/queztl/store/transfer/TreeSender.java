@@ -10,6 +10,7 @@ import io.queztl.linux.LinuxException;
 import io.queztl.linux.Sha256;
 import io.queztl.store.transfer.TreeMessage.Kind;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.time.Instant;
@@ -43,6 +44,7 @@ public final class TreeSender implements AutoCloseable {
 
     private final Path path;
     private final HostFolder root;
+    private final @Nullable Archive archive;
     private final MessageDigest digest = Sha256.create();
 
     /** The first file of this round for each device and inode that has several names. */
@@ -83,8 +85,24 @@ public final class TreeSender implements AutoCloseable {
         }
     }
 
+    /**
+     * A receiver that has files from before the first round. It gets a file that has changed as a
+     * whole, with a stamp as the second number of its creation.
+     */
+    @FunctionalInterface
+    public interface Archive {
+        /** Fills the file that was just created, if it has its data under this stamp. */
+        boolean reuse(String path, long stamp);
+    }
+
     /** Opens a folder; nothing is read yet. */
     public TreeSender(Path folder) throws IOException {
+        this(folder, null);
+    }
+
+    /** Opens a folder for a receiver that may be an archive. */
+    public TreeSender(Path folder, @Nullable Archive archive) throws IOException {
+        this.archive = archive;
         path = folder;
         try {
             root = HostFolder.open(FileSender.bytes(folder));
@@ -215,8 +233,8 @@ public final class TreeSender implements AutoCloseable {
                         ? before
                         : new Sent(name, status.type(), status.inode());
         if (!sent.isCurrent(status)) {
-            sendContent(sent, sent != before, entry, status, out);
             sent.record(status, seen);
+            sendContent(sent, sent != before, entry, status, out);
         }
         if (status.links() > 1) {
             linked.put(key, sent);
@@ -250,12 +268,34 @@ public final class TreeSender implements AutoCloseable {
                 }
             }
             try (open) {
-                TreeMessage.of(created ? Kind.FILE : Kind.REOPEN, sent.path, status.size(), 0)
-                        .send(out);
-                sendBlocks(sent, open.data(), status.size(), out);
+                if (archive == null) {
+                    TreeMessage.of(created ? Kind.FILE : Kind.REOPEN, sent.path, status.size(), 0)
+                            .send(out);
+                    sendBlocks(sent, open.data(), status.size(), out);
+                } else {
+                    long stamp = sent.status == null ? 0 : stamp(status);
+                    TreeMessage.of(Kind.FILE, sent.path, status.size(), stamp).send(out);
+                    if (stamp == 0 || !archive.reuse(sent.path, stamp)) {
+                        FileSender.sendData(open.data(), status.size(), out);
+                    }
+                }
             }
         }
         FileSender.sendStatus(sent.path, status, attributes, out);
+    }
+
+    /** Returns a number other than 0 that changes when a settled file is written or replaced. */
+    private long stamp(FileStatus file) {
+        ByteBuffer facts =
+                ByteBuffer.allocate(6 * Long.BYTES)
+                        .putLong(file.inode())
+                        .putLong(file.born())
+                        .putLong(file.size())
+                        .putLong(file.changed())
+                        .putLong(file.modified())
+                        .putInt(file.changedNanos())
+                        .putInt(file.modifiedNanos());
+        return ByteBuffer.wrap(digest.digest(facts.array())).getLong() | 1;
     }
 
     private void sendBlocks(Sent sent, HostFile file, long size, TreeSink out) throws IOException {

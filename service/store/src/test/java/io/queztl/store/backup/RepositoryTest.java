@@ -19,18 +19,27 @@ import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.Callable;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Assertions;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -58,12 +67,58 @@ class RepositoryTest {
     private int reads;
 
     @BeforeEach
-    void fill() {
+    void fill() throws IOException {
+        FolderStorage.create(place);
         Arrays.fill(disk, (byte) 1);
     }
 
     private Repository open() throws IOException {
-        return new Repository(new FolderStorage(place, true), () -> {});
+        return new Repository(new FolderStorage(place), () -> now, () -> {});
+    }
+
+    /** Runs around a call of the storage. */
+    private interface Interceptor {
+        @Nullable Object call(String method, Callable<@Nullable Object> real) throws Exception;
+    }
+
+    private Repository open(InstantSource clock, Interceptor interceptor) throws IOException {
+        Storage real = new FolderStorage(place);
+        InvocationHandler handler =
+                (_, method, arguments) ->
+                        interceptor.call(method.getName(), () -> method.invoke(real, arguments));
+        return new Repository(
+                (Storage)
+                        Proxy.newProxyInstance(
+                                getClass().getClassLoader(),
+                                new Class<?>[] {Storage.class},
+                                handler),
+                clock,
+                () -> {});
+    }
+
+    /** Returns a place in which something happens just before the first call of a method. */
+    private Repository before(String name, Callable<?> event) throws IOException {
+        AtomicBoolean pending = new AtomicBoolean(true);
+        return open(
+                () -> now,
+                (method, real) -> {
+                    if (method.equals(name) && pending.getAndSet(false)) {
+                        event.call();
+                    }
+                    return real.call();
+                });
+    }
+
+    private List<String> names() throws IOException {
+        try (Repository repository = open()) {
+            return repository.names();
+        }
+    }
+
+    /** Takes a backup that shares no data of the disk with the last. */
+    private String backUpAnew() throws IOException {
+        Arrays.fill(disk, (byte) (disk[0] + 1));
+        return backUp(open()).name();
     }
 
     /** A stamp is the disk's content, so the changes since any backup are known. */
@@ -111,7 +166,8 @@ class RepositoryTest {
                 List.of(part),
                 List.of(),
                 Map.of(),
-                List.of());
+                List.of(),
+                Map.of());
     }
 
     private BackupInfo commit(BackupWriter writer, Manifest.Vm vm) throws IOException {
@@ -122,15 +178,15 @@ class RepositoryTest {
 
     private BackupInfo backUp(Repository repository) throws IOException {
         try (repository;
-                BackupWriter writer = new BackupWriter(repository, "db", false)) {
+                BackupWriter writer = new BackupWriter(repository, "db", null, false)) {
             return commit(writer, store(writer));
         }
     }
 
     private static void prune(Repository repository, int keep) throws IOException {
         try (repository) {
-            Pruner pruner = new Pruner(repository);
-            pruner.delete(pruner.expired(null, new Retention(keep, 0, 0, 0)), _ -> {});
+            Pruner pruner = new Pruner(repository, _ -> {});
+            pruner.delete(pruner.expired(null, new Retention(keep, 0, 0, 0), _ -> true));
         }
     }
 
@@ -199,29 +255,22 @@ class RepositoryTest {
 
     /** Returns a place whose process dies before its storage's call with this number. */
     private Repository dyingAt(int step) throws IOException {
-        Storage real = new FolderStorage(place, false);
         AtomicInteger left = new AtomicInteger(step);
-        InvocationHandler handler =
-                (_, method, arguments) -> {
-                    if (!method.getName().equals("close") && left.getAndDecrement() <= 0) {
+        return open(
+                () -> now,
+                (method, real) -> {
+                    if (!method.equals("close") && left.getAndDecrement() <= 0) {
                         throw new IOException("killed");
                     }
-                    return method.invoke(real, arguments);
-                };
-        return new Repository(
-                (Storage)
-                        Proxy.newProxyInstance(
-                                getClass().getClassLoader(),
-                                new Class<?>[] {Storage.class},
-                                handler),
-                () -> {});
+                    return real.call();
+                });
     }
 
     @Test
     void killAtAnyStep_leavesEveryListedBackupWhole() throws IOException {
         backUp(open());
         int survived = 0;
-        for (int step = 0; step < 16; step++) {
+        for (int step = 0; step < 24; step++) {
             Arrays.fill(disk, 1, UNITS, (byte) (step + 2));
             try {
                 backUp(dyingAt(step));
@@ -258,8 +307,9 @@ class RepositoryTest {
                         .toList()
                         .get(file));
         try (Repository repository = open()) {
-            assertThat(repository.describe(second, true).damaged()).contains("wrong checksum");
-            assertThat(repository.describe(first, true).damaged()).isNull();
+            List<BackupInfo> verified = new Verifier(repository).verify(List.of(second, first));
+            assertThat(verified.getFirst().damaged()).contains("wrong checksum");
+            assertThat(verified.getLast().damaged()).isNull();
         }
         assertThatThrownBy(() -> assertRestores(second)).isInstanceOf(DamagedBackupException.class);
         prune(open(), 1);
@@ -272,9 +322,9 @@ class RepositoryTest {
         String first = backUp(open()).name();
         try (Repository repository = open();
                 Repository other = open();
-                BackupWriter writer = new BackupWriter(repository, "db", false)) {
+                BackupWriter writer = new BackupWriter(repository, "db", null, false)) {
             Manifest.Vm vm = store(writer);
-            new Pruner(other).delete(List.of(first), _ -> {});
+            new Pruner(other, _ -> {}).remove(List.of(first));
             assertThatThrownBy(() -> commit(writer, vm)).isInstanceOf(DamagedBackupException.class);
         }
         assertThat(files()).isEmpty();
@@ -285,8 +335,197 @@ class RepositoryTest {
         backUp(open());
         disk[0] = 2;
         assertRestores(
-                backUp(new Repository(new FolderStorage(place, false), () -> prune(open(), 1)))
+                backUp(new Repository(new FolderStorage(place), () -> now, () -> prune(open(), 1)))
                         .name());
+    }
+
+    @Test
+    void backupsFromTheFuture_stay_andDisplaceNone() throws IOException {
+        Instant right = now;
+        now = now.plus(Duration.ofDays(365));
+        List<String> future = List.of(backUpAnew(), backUpAnew());
+        now = right;
+        backUpAnew();
+        String today = backUpAnew();
+        prune(open(), 1);
+        assertThat(names()).containsExactly(today, future.getFirst(), future.getLast());
+        assertThat(backUp(open()).addedBytes()).as("it builds on today's").isLessThan(4096);
+    }
+
+    @Test
+    void backupThatIsReadOrProtected_stays_untilItIsReleased() throws IOException {
+        String read = backUpAnew();
+        String kept = backUpAnew();
+        String newest = backUpAnew();
+        try (Repository reader = open();
+                Repository other = open()) {
+            reader.hold(List.of(read), Assertions::fail);
+            other.protect(List.of(kept));
+            prune(open(), 1);
+            assertThat(names()).containsExactly(read, kept, newest);
+            assertAllRestore();
+            Pruner pruner = new Pruner(other, Assertions::fail);
+            assertThatThrownBy(() -> pruner.remove(List.of(newest, read)))
+                    .hasMessageContaining("is being read");
+            assertThatThrownBy(() -> pruner.remove(List.of(kept)))
+                    .hasMessageContaining("is protected");
+            other.unprotect(List.of(kept));
+        }
+        prune(open(), 1);
+        assertThat(names()).containsExactly(newest);
+    }
+
+    @Test
+    void backupThatIsOpenedDuringItsDeletion_isPutBack() throws IOException {
+        String read = backUpAnew();
+        backUpAnew();
+        try (Repository reader = open()) {
+            Callable<?> opening =
+                    () -> {
+                        reader.hold(List.of(read), Assertions::fail);
+                        return true;
+                    };
+            prune(before("delete", opening), 1);
+        }
+        assertRestores(read);
+    }
+
+    @Test
+    void incompleteListing_deletesNothing_andFailsTheVerification() throws IOException {
+        String old = backUp(open()).name();
+        String hidden = backUp(open()).name();
+        Interceptor gap =
+                (_, real) -> {
+                    Object result = real.call();
+                    if (result instanceof Storage.Listing listing) {
+                        listing.files().remove(hidden + Repository.MANIFEST);
+                        return new Storage.Listing(listing.files(), List.of("part-1"));
+                    }
+                    return result;
+                };
+        try (Repository repository = open(() -> now, gap)) {
+            assertThatThrownBy(() -> new Pruner(repository, _ -> {}).remove(List.of(old)))
+                    .hasMessageContaining("part-1 cannot be read");
+            assertThat(new Verifier(repository).verifyAll())
+                    .filteredOn(each -> each.damaged() != null)
+                    .extracting(BackupInfo::name)
+                    .containsExactly("part-1");
+        }
+        assertThat(names()).containsExactly(old, hidden);
+        assertAllRestore();
+    }
+
+    @Test
+    void manifestThatIsReadShort_keepsAllPacks() throws IOException {
+        String old = backUp(open()).name();
+        String newer = backUp(open()).name();
+        Path file = place.resolve(newer + Repository.MANIFEST);
+        byte[] whole = Files.readAllBytes(file);
+        Files.write(file, Arrays.copyOf(whole, 80));
+        List<String> warnings = new ArrayList<>();
+        try (Repository repository = open()) {
+            new Pruner(repository, warnings::add).remove(List.of(old));
+        }
+        assertThat(warnings).singleElement().asString().contains("no space is freed", newer);
+        Files.write(file, whole);
+        assertRestores(newer);
+    }
+
+    @Test
+    void backupThatARetentionHasMadeRoomFor_staysUntilItHasASuccessor() throws IOException {
+        backUp(open());
+        Interceptor pruning =
+                (method, real) -> {
+                    Object result = real.call();
+                    if (method.equals("publish") && names().size() == 2 && reads == UNITS) {
+                        prune(open(), 1);
+                    }
+                    return result;
+                };
+        try (Repository repository = open(() -> now, pruning)) {
+            try (BackupWriter writer = new BackupWriter(repository, "db", null, false)) {
+                assertThatThrownBy(() -> commit(writer, store(writer)))
+                        .hasMessageContaining("deleted meanwhile");
+            }
+            assertAllRestore();
+            try (BackupWriter writer = new BackupWriter(repository, "db", null, false)) {
+                String successor = commit(writer, store(writer)).name();
+                assertThat(names()).containsExactly(successor);
+            }
+        }
+        assertAllRestore();
+    }
+
+    /** As in restic, the pruner cannot see writers, and goes by the age of packs. */
+    @Test
+    void prunerWhoseClockIsAhead_neverDamagesACommittedBackup() throws Exception {
+        Semaphore written = new Semaphore(0);
+        Semaphore resume = new Semaphore(0);
+        AtomicInteger drafts = new AtomicInteger();
+        Interceptor waiting =
+                (method, real) -> {
+                    if (method.equals("draft") && drafts.incrementAndGet() == 3) {
+                        written.release(); // both packs are published, and the manifest is next
+                        resume.acquire();
+                    }
+                    return real.call();
+                };
+        FutureTask<BackupInfo> backup = new FutureTask<>(() -> backUp(open(() -> now, waiting)));
+        Thread writer = Thread.ofPlatform().start(backup);
+        written.acquire();
+        AtomicBoolean listed = new AtomicBoolean();
+        Interceptor blind =
+                (method, real) -> {
+                    if (method.equals("delete") && listed.getAndSet(true)) {
+                        resume.release();
+                        writer.join();
+                    }
+                    return method.equals("hasNoOtherWriter") ? false : real.call();
+                };
+        prune(open(() -> now.plus(Duration.ofDays(365)), blind), 1);
+        assertThatThrownBy(backup::get).hasCauseInstanceOf(DamagedBackupException.class);
+        assertThat(names()).isEmpty();
+    }
+
+    @Test
+    void repairedPack_isListedAsIntact_onceAllItsUsersAre() throws IOException {
+        String whole = backUp(open()).name();
+        Path pack = Collections.max(files(), Comparator.comparing(each -> each.toFile().length()));
+        disk[UNITS / 2] = 2;
+        String spared = backUp(open()).name();
+        flip(pack);
+        for (String name : List.of(whole, spared)) {
+            try (Repository repository = open()) {
+                assertThat(new Verifier(repository).verify(List.of(name)))
+                        .allMatch(each -> (each.damaged() == null) == name.equals(spared));
+                repository.refresh();
+                assertThat(repository.list().getFirst().damaged()).isNotNull();
+            }
+        }
+        flip(pack);
+        try (Repository repository = open()) {
+            new Verifier(repository).verify(List.of(spared));
+            repository.refresh();
+            assertThat(repository.list()).hasSize(2).allMatch(each -> each.damaged() == null);
+        }
+    }
+
+    @Test
+    void retention_listsThePlaceAFewTimes_andReadsEachManifestAFewTimes() throws IOException {
+        int count = 40;
+        for (int i = 0; i < count; i++) {
+            backUp(open());
+        }
+        List<String> calls = new ArrayList<>();
+        Interceptor counting =
+                (method, real) -> {
+                    calls.add(method);
+                    return real.call();
+                };
+        prune(open(() -> now, counting), count / 2);
+        assertThat(names()).hasSize(count / 2);
+        assertThat(calls).filteredOn("fetch"::equals).hasSize(2 * count);
+        assertThat(calls).filteredOn(call -> !call.equals("fetch")).hasSizeLessThan(12);
     }
 
     @Test
@@ -312,8 +551,8 @@ class RepositoryTest {
         int before = files().size();
         List<String> warnings = new ArrayList<>();
         try (Repository repository = open()) {
-            assertThat(repository.describe(large, false).damaged()).isEqualTo(reason);
-            new Pruner(repository).delete(List.of(other), warnings::add);
+            assertThat(repository.list().getFirst().damaged()).isEqualTo(reason);
+            new Pruner(repository, warnings::add).remove(List.of(other));
         }
         assertThat(warnings).singleElement().asString().endsWith(reason);
         assertThat(files()).hasSize(before - 1);

@@ -44,7 +44,7 @@ import org.junit.jupiter.api.io.TempDir;
 class SecretsTest {
     /** The files whose purpose is to store a secret. */
     private static final String STORES =
-            ".*/queztl/(daemon/token|remotes/\\w+\\.json|cluster/member\\.json|vms/\\w+/backup\\.json)";
+            ".*/queztl/(daemon/token|remotes/\\w+\\.json|cluster/member\\.json|schedules/book\\.json)";
 
     @TempDir Path folder = Path.of("");
 

@@ -1,19 +1,32 @@
 package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.api.Node;
 import io.queztl.api.StopOptions;
 import io.queztl.api.backup.BackupInfo;
 import io.queztl.api.backup.BackupPlace;
 import io.queztl.api.backup.BackupService;
+import io.queztl.api.backup.ScheduleInfo;
+import io.queztl.api.backup.ScheduleRequest;
+import io.queztl.api.backup.VmSelection;
 import io.queztl.api.resource.NetworkRequest;
+import io.queztl.base.Secret;
 import io.queztl.e2e.support.Tool;
 import io.queztl.node.Nodes;
+import io.queztl.testkit.Prerequisites;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -38,6 +51,8 @@ class ClusterBackupTest extends ClusterFixture {
                         "160M",
                         "--node",
                         "node1",
+                        "-p",
+                        "0.0.0.0:" + Tool.freePort() + ":80",
                         CountingVm.storeImage(cluster().home(1)),
                         "sleep",
                         "9999");
@@ -62,14 +77,73 @@ class ClusterBackupTest extends ClusterFixture {
                                 member(2).backups().schedules(false).getFirst().succeeded()
                                                 instanceof Instant last
                                         && last.isAfter(moved));
-        backups.schedule("db", null);
         cluster().await("the retention", () -> backups.list(place).size() == 1);
+        backups.schedule("db", null);
         assertThat(backups.schedules(true)).isEmpty();
 
         BackupInfo backup = backups.create("db", place, false, _ -> {});
         assertThat(backup.addedBytes()).isLessThan(1 << 20);
         backups.restore(backup.name(), place, "copy", _ -> {});
         assertThat(member(1).get("copy").node()).isEqualTo("node3");
+
+        node(1).done("rename", "db", "old");
+        try (Stream<Path> files = Files.list(folder)) {
+            for (Path pack : files.filter(file -> file.toString().endsWith(".pack")).toList()) {
+                Files.write(pack, new byte[0]);
+            }
+        }
+        assertThatThrownBy(() -> backups.restore(backup.name(), place, null, _ -> {}))
+                .as("before any data is read")
+                .hasMessageContaining("cannot publish port");
+    }
+
+    @Test
+    void threeNodesThatBeginTogether_makeOnePlaceAndOneSchedule() throws Exception {
+        Prerequisites.require(Files.exists(Tool.find("restic")), "restic is not installed");
+        Path repository = folder.resolve("repository");
+        BackupPlace place =
+                new BackupPlace(
+                        "restic:" + repository,
+                        Map.of(
+                                "RESTIC_PASSWORD",
+                                Secret.of("secret"),
+                                "RESTIC_CACHE_DIR",
+                                Secret.of(folder.resolve("cache").toString())));
+        VmSelection configuration = new VmSelection(List.of(), List.of(), false, true);
+        ScheduleRequest request = new ScheduleRequest(null, configuration, place, 3600, null, null);
+        List<Callable<String>> commands = new ArrayList<>();
+        for (int number : List.of(1, 2, 3)) {
+            commands.add(() -> member(number).backups().setSchedule(request, _ -> {}));
+        }
+        BackupService backups = member(2).backups();
+        try (ExecutorService threads = Executors.newCachedThreadPool()) {
+            for (Future<String> name : threads.invokeAll(commands)) {
+                assertThat(name.get()).startsWith("cluster-");
+            }
+            assertThat(repository.resolve("keys").toFile().list()).hasSize(1);
+            cluster()
+                    .await(
+                            "a backup",
+                            () -> backups.schedules(true).getFirst().succeeded() != null);
+            assertThat(backups.schedules(true))
+                    .extracting(ScheduleInfo::vm)
+                    .containsExactly("(cluster)");
+        } finally {
+            backups.removeSchedules(configuration, null, _ -> {});
+        }
+        assertThat(member(1).backups().schedules(true)).isEmpty();
+
+        BackupPlace mount = new BackupPlace(folder.resolve("mount").toString(), Map.of());
+        backups.createOfCluster(mount);
+        Files.move(folder.resolve("mount"), folder.resolve("unmounted"));
+        node(3).refused(
+                        4,
+                        "backup init",
+                        "backup",
+                        "create",
+                        "--cluster",
+                        "--to",
+                        mount.location());
     }
 
     @Test

@@ -16,6 +16,7 @@ import io.queztl.api.migration.MigrationStatus;
 import io.queztl.api.spec.PlacementSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.cluster.access.AccessPeer;
+import io.queztl.cluster.backup.BackupPeer;
 import io.queztl.cluster.checkpoint.CheckpointPeer;
 import io.queztl.cluster.content.ContentPeer;
 import io.queztl.cluster.content.DataPeer;
@@ -75,6 +76,7 @@ final class WireNames {
                     Admission.class,
                     ApplianceService.class,
                     AsidePeer.class,
+                    BackupPeer.class,
                     CheckpointPeer.class,
                     ContentPeer.class,
                     DataPeer.class,

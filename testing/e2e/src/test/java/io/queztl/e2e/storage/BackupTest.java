@@ -11,6 +11,7 @@ import io.queztl.api.resource.NetworkRequest;
 import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileTrees;
 import io.queztl.e2e.daemon.Api;
 import io.queztl.e2e.daemon.RunningDaemon;
 import io.queztl.e2e.support.Queztl;
@@ -19,14 +20,17 @@ import io.queztl.guests.stock.StockGuest;
 import io.queztl.store.backup.StoredSchedule;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmFile;
+import io.queztl.testkit.Prerequisites;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Backups of a node that is in no cluster. */
@@ -92,6 +96,14 @@ class BackupTest extends BackupFixture {
         assertThat(stopped.state()).isEqualTo("stopped");
 
         replaceHost();
+        assertThat(queztl("backup files db /disk --from %s", s3)).contains("/disk/log");
+        assertThat(queztl("backup files db /bin --from %s", place)).contains("/bin/busybox");
+        for (String file : FILES.split(" ", -1)) {
+            Path copy = folder.resolve("extracted" + file.replace('/', '-'));
+            queztl("backup extract db %s %s --from %s", file, copy, place);
+            assertThat(copy).content().startsWith("1\n2\n").contains("\n" + written + "\n");
+        }
+        host.refused(11, "has no /nothing", "backup", "extract", "db", "/nothing", "--from", place);
         assertThat(queztl("backup restore %s --from %s", second.name(), place)).isEqualTo("db");
         assertThat(node.get("db").active()).isFalse();
         assertThat(node.volumes().get("disk").labels()).containsEntry("k", "v");
@@ -156,8 +168,26 @@ class BackupTest extends BackupFixture {
                 body.formatted(",\"everySeconds\":3600,\"keep\":{\"last\":1}"));
         await(() -> api.done("GET", "/v1/backup-schedules").get(0).has("succeeded"));
         assertThat(api.ask("GET", "/metrics", null, Map.of()).body())
-                .containsPattern("queztl_backup_failed\\{.*vm=\"db\"} 0");
+                .containsPattern("queztl_backup_failed\\{.*vm=\"db\"} 0")
+                .containsPattern("queztl_backup_newest_age_seconds\\{.*vm=\"db\"} \\d");
+        api.done(
+                "PUT",
+                "/v1/vms/db/backup-schedule",
+                body.formatted(",\"everySeconds\":60,\"keep\":{\"daily\":7}"));
+        assertThat(node.backups().schedules(false).getFirst().keep())
+                .isEqualTo(new Retention(1, 7, 0, 0));
+        await(() -> api.done("GET", "/v1/backup-schedules").get(0).has("succeeded"));
+        api.checkSchema("BackupSchedule", api.done("GET", "/v1/backup-schedules").get(0));
         api.done("DELETE", "/v1/vms/db/backup-schedule");
+
+        String files = "/v1/backups/db/%s?source=files&place=" + place;
+        api.checkSchema("BackupFile", api.done("GET", files.formatted("files")).get(0));
+        assertThat(api.ask("GET", files.formatted("archive"), null, Map.of()).body())
+                .contains("files/link", "text");
+        String protection = "/v1/backups/" + name + "/protection?place=" + place;
+        api.done("PUT", protection);
+        host.refused(12, "is protected", "backup", "rm", name, "--from", place);
+        api.done("DELETE", protection);
 
         try (DirectoryStream<Path> packs = Files.newDirectoryStream(Path.of(place), "*.pack")) {
             for (Path pack : packs) {
@@ -180,6 +210,37 @@ class BackupTest extends BackupFixture {
         assertThat(verified.out()).as("the first, and the new one").hasLineCount(2);
 
         fillPlace(disk);
+    }
+
+    @Test
+    void snapshotThatResticCannotLoad_deletesNothing_andFailsTheVerification() throws Exception {
+        Prerequisites.require(Files.exists(Tool.find("restic")), "restic is not installed");
+        Tool.run("tar", "-xf", "fixtures/backup-1.tar.gz", "-C", folder.toString());
+        queztl("backup restore db --from %s", place);
+        Path snapshots = folder.resolve("restic/snapshots");
+        String restic = "restic:" + snapshots.getParent();
+        String old = backUp(restic).name();
+        List<Path> before = list(snapshots);
+        backUp(restic);
+        Path added =
+                list(snapshots).stream().filter(file -> !before.contains(file)).findAny().get();
+        byte[] whole = Files.readAllBytes(added);
+        Files.delete(added);
+        Files.write(added, Arrays.copyOf(whole, whole.length - 1));
+        FileTrees.deleteQuietly(host.folder().resolve("restic"));
+
+        host.refused(4, "nothing more is deleted", "backup", "rm", old, "--from", restic);
+        assertThat(list(snapshots)).containsAll(before);
+        Queztl.Result verified = host.run("backup", "verify", "--from", restic);
+        assertThat(verified.status()).isEqualTo(9);
+        assertThat(verified.out()).contains(old + " is intact");
+        assertThat(verified.err()).contains("restic-snapshot-");
+    }
+
+    private static List<Path> list(Path directory) throws IOException {
+        try (Stream<Path> files = Files.list(directory)) {
+            return files.toList();
+        }
     }
 
     private void fillPlace(Path disk) throws Exception {

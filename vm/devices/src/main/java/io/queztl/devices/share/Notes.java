@@ -19,7 +19,8 @@ import org.jspecify.annotations.Nullable;
  * VM knows it, too; where the host keeps no such attributes, as for symbolic links, in memory.
  */
 public final class Notes {
-    static final String ATTRIBUTE = "user.queztl";
+    /** The extended attribute that has a {@link Note}. */
+    public static final String ATTRIBUTE = "user.queztl";
 
     /** Set-user-id and set-group-id. */
     public static final int SET_ID = 06000;
@@ -66,7 +67,8 @@ public final class Notes {
                     + device;
         }
 
-        static @Nullable Note parse(String text) {
+        /** Reads the value of the attribute; null if it is invalid. */
+        public static @Nullable Note parse(String text) {
             Matcher m = FORM.matcher(text);
             try {
                 return m.matches()

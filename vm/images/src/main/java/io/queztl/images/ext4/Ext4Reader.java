@@ -162,6 +162,11 @@ public final class Ext4Reader implements DiskFiles {
      * @return false if there is none
      */
     public boolean visit(String path, Visitor visitor) throws IOException {
+        return visit(path, _ -> false, visitor);
+    }
+
+    /** Likewise, except for what is in the directories whose inode numbers are skipped. */
+    public boolean visit(String path, LongPredicate skipped, Visitor visitor) throws IOException {
         String bare = path.replaceFirst("/+$", "");
         int slash = bare.lastIndexOf('/');
         String name = bare.substring(slash + 1);
@@ -175,7 +180,7 @@ public final class Ext4Reader implements DiskFiles {
         if (found == null) {
             return false;
         }
-        visit(found, "", visitor, _ -> false, new HashSet<>());
+        visit(found, "", visitor, skipped, new HashSet<>());
         return true;
     }
 

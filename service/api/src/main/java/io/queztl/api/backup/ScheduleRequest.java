@@ -1,0 +1,39 @@
+package io.queztl.api.backup;
+
+import io.queztl.base.CommandException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Sets a schedule. It replaces the one of that name, or else the one with the same selection and
+ * place.
+ *
+ * @param name null for one that is derived from the selection and the place
+ * @param keep null to keep all backups
+ * @param verifyEverySeconds 0 for never; null to leave it as it is
+ */
+public record ScheduleRequest(
+        @Nullable String name,
+        VmSelection selection,
+        BackupPlace place,
+        long everySeconds,
+        @Nullable RetentionChange keep,
+        @Nullable Long verifyEverySeconds) {
+    /** Checks the name and the intervals. */
+    public ScheduleRequest {
+        if (name != null && !name.matches("[A-Za-z0-9][\\w.-]{0,63}")) {
+            throw CommandException.usage(
+                    "invalid name of a schedule; use at most 64 letters, digits, '.', '_' and '-'.");
+        }
+        BackupSchedule.checkInterval(everySeconds, "backups");
+        if (verifyEverySeconds != null && verifyEverySeconds != 0) {
+            BackupSchedule.checkInterval(verifyEverySeconds, "verifications");
+        }
+    }
+
+    /** Returns what the audit log shows. */
+    @Override
+    public String toString() {
+        String text = "%s to %s every %d s".formatted(selection, place, everySeconds);
+        return keep == null ? text : text + ", keep " + keep;
+    }
+}

@@ -1,0 +1,231 @@
+package io.queztl.cluster.backup;
+
+import io.queztl.api.Node;
+import io.queztl.api.backup.BackupInfo;
+import io.queztl.api.backup.BackupPlace;
+import io.queztl.api.backup.BackupService;
+import io.queztl.api.backup.Retention;
+import io.queztl.api.cluster.ClusterStatus;
+import io.queztl.base.process.NodeLog;
+import io.queztl.cluster.backup.Places.Mode;
+import io.queztl.cluster.member.Cluster;
+import io.queztl.cluster.state.ClusterStore;
+import io.queztl.node.LocalNode;
+import io.queztl.store.backup.BackupWriter;
+import io.queztl.store.backup.DamagedBackupException;
+import io.queztl.store.backup.Pruner;
+import io.queztl.store.backup.Repository;
+import io.queztl.store.backup.ScheduleBook;
+import io.queztl.store.backup.Verifier;
+import io.queztl.store.cluster.MemberFile;
+import io.queztl.store.vm.StoredVm;
+import java.io.IOException;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** Takes the backups of this node, and does the other work of a schedule. Thread-safe. */
+final class BackupTasks {
+    /** The start of the name of a cluster's backup, and its state. */
+    static final String CLUSTER = "cluster";
+
+    private static final int ATTEMPTS = 3;
+
+    private final LocalNode local;
+    private final Node node;
+    private final Members members;
+    private final Places places;
+    private final SharedBook book;
+    private final Results results;
+    private final InstantSource clock;
+    private final NodeLog log;
+
+    /** The ids of the VMs whose guests a backup has frozen or paused. */
+    private final Set<String> frozen = ConcurrentHashMap.newKeySet();
+
+    BackupTasks(
+            LocalNode local,
+            Node node,
+            Members members,
+            Places places,
+            SharedBook book,
+            Results results,
+            InstantSource clock,
+            NodeLog log) {
+        this.local = local;
+        this.node = node;
+        this.members = members;
+        this.places = places;
+        this.book = book;
+        this.results = results;
+        this.clock = clock;
+        this.log = log;
+    }
+
+    private static String action(String name) {
+        return name.equals(Target.CLUSTER)
+                ? "back the cluster up to"
+                : "back VM '%s' up to".formatted(name);
+    }
+
+    /** Backs a VM of this node up. */
+    BackupInfo take(String id, BackupPlace place, boolean full, Consumer<String> warnings)
+            throws InterruptedException {
+        StoredVm vm = local.store().get(id);
+        return places.run(
+                action(vm.title()),
+                place,
+                Mode.FIRST_USE,
+                (repository, job) -> take(vm, repository, null, full, job, warnings));
+    }
+
+    private BackupInfo take(
+            StoredVm vm,
+            Repository repository,
+            @Nullable String schedule,
+            boolean full,
+            BackupJob job,
+            Consumer<String> warnings)
+            throws IOException, InterruptedException {
+        for (int attempt = 1; ; attempt++) {
+            try (BackupWriter writer =
+                    new BackupWriter(
+                            repository, vm.title(), schedule, full || attempt == ATTEMPTS)) {
+                BackupInfo backup =
+                        new VmBackup(local, vm, writer, warnings).take(job, clock, frozen);
+                results.taken(vm.id(), Objects.requireNonNull(backup.taken()));
+                return backup;
+            } catch (DamagedBackupException e) {
+                if (attempt == ATTEMPTS) {
+                    throw e;
+                }
+                warnings.accept(e.getMessage() + "; starting again without it");
+                repository.refresh();
+            }
+        }
+    }
+
+    BackupInfo takeCluster(BackupPlace place) throws InterruptedException {
+        Cluster _ = members.require();
+        return places.run(
+                action(Target.CLUSTER),
+                place,
+                Mode.FIRST_USE,
+                (repository, _) -> takeCluster(repository, null));
+    }
+
+    private BackupInfo takeCluster(Repository repository, @Nullable String schedule)
+            throws IOException, InterruptedException {
+        ClusterStore store = members.require().store();
+        if (!(node.cluster().status() instanceof ClusterStatus status)) {
+            throw MemberFile.notAMember();
+        }
+        String configuration =
+                Configuration.ofCluster(
+                                node, status, status.quorum() ? store.latest() : store.current())
+                        .encode(local.home());
+        try (BackupWriter writer = new BackupWriter(repository, CLUSTER, schedule, true)) {
+            return writer.commit(status.id(), clock.instant(), CLUSTER, null, configuration);
+        }
+    }
+
+    /** See {@link Scheduler.Task}. */
+    void run(Duty duty, boolean verification, BackupJob job) throws InterruptedException {
+        Target target = duty.target();
+        BackupPlace place = duty.plan().place();
+        if (verification) {
+            places.run(
+                    job,
+                    "verify the backups of '%s' in".formatted(target.name()),
+                    place,
+                    Mode.UNCACHED,
+                    (repository, _) -> verify(target, repository));
+            return;
+        }
+        places.run(
+                job,
+                action(target.name()),
+                place,
+                Mode.EXISTING,
+                (repository, _) -> {
+                    log.accept("took backup %s.".formatted(take(duty, repository, job).name()));
+                    return applyRetention(duty, repository);
+                });
+    }
+
+    private BackupInfo take(Duty duty, Repository repository, BackupJob job)
+            throws IOException, InterruptedException {
+        Target target = duty.target();
+        if (target.isCluster()) {
+            return takeCluster(repository, duty.schedule());
+        }
+        if (target.node() instanceof String outdated) {
+            BackupService service = members.service(outdated);
+            BackupPlace place = duty.plan().place();
+            List<BackupInfo> _ = service.list(place); // it would create a place that is missing
+            BackupInfo backup = service.create(target.id(), place, false, log);
+            repository.refresh();
+            return backup;
+        }
+        StoredVm vm = local.store().get(target.id());
+        return take(vm, repository, duty.schedule(), false, job, clause -> log.warn(clause + "."));
+    }
+
+    /** The backups of other schedules stay, also after those are removed. */
+    private List<String> applyRetention(Duty duty, Repository repository) throws IOException {
+        if (!(duty.plan().keep() instanceof Retention keep)) {
+            return List.of();
+        }
+        book.exchange();
+        ScheduleBook current = book.read();
+        if (!current.change(duty.schedule()).equals(duty.change())) {
+            return List.of(); // the user may have lengthened it
+        }
+        Map<String, ScheduleBook.Plan> others = current.plans();
+        others.remove(duty.schedule());
+        others.values().removeIf(plan -> !plan.place().key().equals(duty.plan().place().key()));
+        // One that names no schedule may be another's, too, taken by an earlier version.
+        boolean shared = others.values().stream().anyMatch(duty.target()::isIn);
+        Pruner pruner = new Pruner(repository, clause -> log.warn(clause + "."));
+        return pruner.delete(
+                pruner.expired(
+                        duty.target().id(),
+                        keep,
+                        backup ->
+                                backup.schedule() == null
+                                        ? !shared
+                                        : duty.schedule().equals(backup.schedule())));
+    }
+
+    private static boolean verify(Target target, Repository repository) throws IOException {
+        String subject = target.isCluster() ? CLUSTER : target.name();
+        List<String> names = new ArrayList<>();
+        for (BackupInfo backup : repository.list()) {
+            if (backup.id() == null
+                    ? subject.equals(Repository.subject(backup.name()))
+                    : target.id().equals(backup.id())) {
+                names.add(backup.name());
+            }
+        }
+        if (!repository.unreadable().isEmpty()) {
+            throw new DamagedBackupException(
+                    String.join(", ", repository.unreadable()) + " cannot be read");
+        }
+        if (names.isEmpty()) {
+            throw new DamagedBackupException("there is none");
+        }
+        for (BackupInfo backup : new Verifier(repository).verify(names)) {
+            if (backup.damaged() != null) {
+                throw new DamagedBackupException(
+                        "backup '%s' is damaged: %s".formatted(backup.name(), backup.damaged()));
+            }
+        }
+        return true;
+    }
+}

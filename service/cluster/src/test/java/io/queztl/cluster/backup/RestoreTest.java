@@ -1,0 +1,178 @@
+package io.queztl.cluster.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.queztl.api.backup.BackupFile;
+import io.queztl.api.backup.BackupPath;
+import io.queztl.api.backup.RestoreRequest;
+import io.queztl.api.backup.VmSelection;
+import io.queztl.api.control.VmStream;
+import io.queztl.api.resource.NetworkRequest;
+import io.queztl.api.spec.PublishedPorts;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.api.spec.VmSpecJson;
+import io.queztl.api.spec.VolumePaths;
+import io.queztl.node.VmDamage;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.vmm.config.Membership;
+import io.queztl.vmm.config.NetConfig;
+import java.io.ByteArrayOutputStream;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+class RestoreTest extends BackupsFixture {
+    private static final Map<String, String> SHOP = Map.of(VmSelection.PROJECT, "shop");
+    private static final List<String> PROJECT = List.of(VmSelection.PROJECT + "=shop");
+
+    /** What a Docker client has asked for. */
+    private static final String CONTAINER =
+            """
+            {"version": 1, "Image": "web",
+             "Config": {"Labels": {"com.docker.compose.project": "shop"}},
+             "HostConfig": {"Binds": ["uploads:/up:rw"], "NetworkMode": "shop", "Dns": null,
+                            "PortBindings": {"80/tcp": [{"HostPort": "8080"}]}},
+             "Mounts": [{"Source": "uploads", "Target": "/up"}]}
+            """;
+
+    @BeforeEach
+    void backUpAProject() throws Exception {
+        node.networks().create(NetworkRequest.named("shop"));
+        NetConfig card =
+                NetConfig.named("shop,alias=front")
+                        .forwarding(PublishedPorts.parse(List.of("8080:80")));
+        StoredVm web = define("web", SHOP, volume("uploads"), card);
+        Files.writeString(web.folder().resolve(VmDamage.CONTAINER), CONTAINER);
+        Files.writeString(define("worker", SHOP, volume("uploads")).log(), "the worker's log");
+        define("other", Map.of());
+        Files.writeString(order("uploads"), "older order");
+        backUp("web");
+        Files.writeString(order("uploads"), "newer order");
+        backUp("worker");
+        backUp("other");
+    }
+
+    private Path order(String volume) {
+        return VolumePaths.folder(home, volume).resolve("order");
+    }
+
+    private VmSpec spec(String vm) {
+        return VmSpecJson.read(node.store().get(vm).description(), home);
+    }
+
+    private List<String> restore(List<String> labels, @Nullable String suffix, boolean useVolumes)
+            throws InterruptedException {
+        return backups.restoreAll(
+                new RestoreRequest(List.of(), labels, false, null, null, suffix, useVolumes, false),
+                place,
+                printed::add);
+    }
+
+    @Test
+    void project_comesBackWithItsVolumeOfTheNewestBackup() throws Exception {
+        newHost();
+        assertThat(restore(PROJECT, null, false)).containsExactly("web", "worker");
+        assertThat(node.volumes().users("uploads")).containsExactlyInAnyOrder("web", "worker");
+        assertThat(order("uploads")).hasContent("newer order");
+        assertThat(PublishedPorts.of(spec("web").devices())).hasSize(1);
+        assertThat(spec("web").networks().getFirst().aliases()).containsExactly("front");
+    }
+
+    @Test
+    void vmsThatAreRestoredOneByOne_shareTheirVolume_butACopyDoesNot() throws Exception {
+        newHost();
+        backups.restore("worker", place, null, printed::add);
+        backups.restore("web", place, null, printed::add);
+        assertThat(node.volumes().users("uploads")).containsExactlyInAnyOrder("web", "worker");
+        backups.restore("web", place, "copy", printed::add);
+        assertThat(order("uploads-restored-1")).hasContent("older order");
+    }
+
+    @Test
+    void copyBesideItsOriginal_hasNoPortsAliasesOrProject() throws Exception {
+        backups.restore("web", place, "copy", printed::add);
+        assertThat(PublishedPorts.of(spec("copy").devices())).isEmpty();
+        assertThat(spec("copy").networks())
+                .containsExactly(new Membership("shop", List.of(), null));
+        assertThat(node.store().get("copy").metadata().labels()).isEmpty();
+        assertThat(node.store().get("copy").folder().resolve(VmDamage.CONTAINER))
+                .content()
+                .contains("\"uploads-restored-1:/up:rw\"")
+                .doesNotContain("8080", "compose", "\"uploads\"");
+        assertThat(printed).anyMatch(line -> line.contains("none of its ports"));
+    }
+
+    @Test
+    void copiesWithASuffix_haveTheirOwnVolumeAndNetwork() throws Exception {
+        assertThat(restore(PROJECT, "-2", false)).containsExactly("web-2", "worker-2");
+        assertThat(node.volumes().users("uploads-2"))
+                .containsExactlyInAnyOrder("web-2", "worker-2");
+        assertThat(spec("web-2").networks())
+                .containsExactly(new Membership("shop-2", List.of("front", "web"), null));
+        assertThat(node.networks().get("shop-2").subnet())
+                .isNotEqualTo(node.networks().get("shop").subnet());
+    }
+
+    @Test
+    void refusals_comeBeforeTheDataIsRead() throws Exception {
+        damage("order");
+        assertThatThrownBy(() -> restore(PROJECT, null, false))
+                .hasMessageContaining("there is a VM");
+        node.remove("web", false);
+        node.remove("worker", false);
+        assertThatThrownBy(() -> backups.restore("web", place, null, printed::add))
+                .hasMessageContaining("--use-volumes");
+        assertThatThrownBy(() -> restore(PROJECT, null, false))
+                .hasMessageContaining("--use-volumes");
+        assertThat(backups.list(place)).allMatch(each -> each.damaged() == null);
+
+        assertThat(restore(PROJECT, null, true)).containsExactly("web", "worker");
+        assertThat(node.volumes().list()).hasSize(1);
+    }
+
+    @Test
+    void damageElsewhere_blocksNoIntactPart() throws Exception {
+        newHost();
+        damage("the worker's log");
+        backups.restore("worker", place, null, printed::add);
+        assertThat(printed).anyMatch(line -> line.contains("without its log"));
+
+        damage("kernel");
+        assertThatThrownBy(() -> backups.restore("web", place, "copy", printed::add))
+                .hasMessageContaining("wrong checksum");
+        assertThat(node.volumes().list()).hasSize(1);
+        assertThat(backups.restoreVolume("web", place, "uploads", "saved", printed::add))
+                .isEqualTo("saved");
+        assertThat(order("saved")).hasContent("older order");
+        assertThat(backups.files(new BackupPath("web", null, "/mnt/uploads"), place, false))
+                .extracting(BackupFile::path)
+                .containsExactly("/mnt/uploads/order");
+        ByteArrayOutputStream tar = new ByteArrayOutputStream();
+        try (VmStream archive = backups.extract(new BackupPath("web", "uploads", "order"), place)) {
+            archive.copyTo(tar, OutputStream.nullOutputStream(), () -> true);
+        }
+        assertThat(tar.toString(StandardCharsets.UTF_8))
+                .startsWith("order")
+                .contains("older order");
+    }
+
+    @Test
+    void before_choosesAnOlderBackup() throws Exception {
+        Instant mistake = now;
+        Files.delete(order("uploads"));
+        backUp("worker");
+        newHost();
+        RestoreRequest all =
+                new RestoreRequest(List.of(), List.of(), true, mistake, null, null, false, false);
+        assertThat(backups.restoreAll(all, place, printed::add)).hasSize(3);
+        assertThat(order("uploads")).hasContent("newer order");
+    }
+}
