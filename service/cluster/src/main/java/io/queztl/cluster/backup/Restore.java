@@ -134,7 +134,8 @@ final class Restore implements AutoCloseable {
         needed.merge(store(VolumePaths.root(home)), volumes.bytes(), Long::sum);
         for (Map.Entry<FileStore, Long> each : needed.entrySet()) {
             long free = each.getKey().getUsableSpace();
-            if (free < each.getValue()) {
+            // Some file systems in user space report no size at all.
+            if (free < each.getValue() && each.getKey().getTotalSpace() > 0) {
                 throw new IOException(
                         "it needs %d MiB in %s, where %d MiB are free; free some space"
                                 .formatted(

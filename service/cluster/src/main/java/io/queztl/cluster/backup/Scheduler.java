@@ -60,7 +60,7 @@ final class Scheduler {
 
     private record Lane(String place, boolean verification) {}
 
-    private record Turn(String key, String change, boolean verification) {
+    private record Turn(String what, String change, boolean verification) {
         Turn(Duty duty, boolean verification) {
             this(duty.key(), duty.change(), verification);
         }
@@ -106,7 +106,7 @@ final class Scheduler {
     synchronized List<Thread> startDue(List<Duty> all) {
         Set<String> keys = all.stream().map(Duty::key).collect(Collectors.toSet());
         results.retain(keys);
-        failures.keySet().removeIf(turn -> !keys.contains(turn.key()));
+        failures.keySet().removeIf(turn -> !keys.contains(turn.what()));
         Map<Lane, List<Duty>> due = new HashMap<>();
         for (Duty duty : all) {
             for (boolean verification : List.of(false, true)) {
