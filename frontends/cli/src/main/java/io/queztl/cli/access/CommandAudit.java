@@ -1,5 +1,8 @@
 package io.queztl.cli.access;
 
+import io.queztl.api.backup.BackupPlace;
+import io.queztl.base.CommandException;
+import io.queztl.base.Secret;
 import io.queztl.base.files.Home;
 import io.queztl.cli.common.CommandGroup;
 import io.queztl.store.access.AuditText;
@@ -18,7 +21,7 @@ public final class CommandAudit {
             "ps|logs|wait|top|stats|df|events|audit|exec|shell|cp|console|screen|screenshot"
                     + "|doctor|completion|web|docker|daemon|pool|(remote|offline) .*"
                     + "|(.* )?(ls|inspect|info|check|status|verify|log|disks|serve|export)"
-                    + "|image (create|resize|convert)|kernel config|cluster demo|backup files";
+                    + "|image (create|resize|convert)|kernel config|cluster demo|backup (files|extract)";
 
     /** Commands that record their changes themselves, with names that only they know. */
     private static final String SELF_RECORDING = "run|restore|fork|snapshot|prune|token .*";
@@ -45,7 +48,7 @@ public final class CommandAudit {
 
     /** Options whose values are recorded. Those of others may be secret. */
     private static final String PLAIN_OPTIONS =
-            "--(name|node|to|from|into|cpus|memory|restart|ha|size|every|min|max|alias|ip|subnet"
+            "--(name|node|suffix|project|volume|before|to|from|into|cpus|memory|restart|ha|size|every|min|max|alias|ip|subnet"
                     + "|address|(keep|add|remove|verify)-.*|(un)?publish)";
 
     private CommandAudit() {}
@@ -115,9 +118,18 @@ public final class CommandAudit {
         for (OptionSpec option : parsed.matchedOptionsSet()) {
             words.add(option.longestName());
             if (option.arity().max() > 0 && option.longestName().matches(PLAIN_OPTIONS)) {
-                words.addAll(option.stringValues());
+                option.stringValues().forEach(value -> words.add(withoutSecrets(home, value)));
             }
         }
         return String.join(" ", words);
+    }
+
+    /** A repository of restic has more kinds of secrets than a URL. */
+    private static String withoutSecrets(Home home, String value) {
+        try {
+            return value.startsWith("restic:") ? BackupPlace.parse(value, home).toString() : value;
+        } catch (CommandException e) {
+            return Secret.HIDDEN; // the command refuses it
+        }
     }
 }

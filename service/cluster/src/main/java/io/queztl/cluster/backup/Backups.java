@@ -408,8 +408,9 @@ public final class Backups implements BackupService, AutoCloseable {
     }
 
     @Override
-    public String setSchedule(ScheduleRequest request, Consumer<String> progress)
+    public String setSchedule(ScheduleRequest given, Consumer<String> progress)
             throws InterruptedException {
+        ScheduleRequest request = schedules.withStoredSecrets(given);
         if (request.selection().cluster()) {
             Cluster _ = members.require();
         }

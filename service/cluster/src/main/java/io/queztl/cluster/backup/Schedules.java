@@ -158,6 +158,22 @@ final class Schedules {
         book.exchange();
     }
 
+    /** A client that changes a schedule by its name knows the place only as it is listed. */
+    ScheduleRequest withStoredSecrets(ScheduleRequest request) {
+        return request.name() instanceof String name
+                        && book.read().plans().get(name) instanceof Plan old
+                        && request.place().variables().isEmpty()
+                        && request.place().location().equals(old.place().toString())
+                ? new ScheduleRequest(
+                        name,
+                        request.selection(),
+                        old.place(),
+                        request.everySeconds(),
+                        request.keep(),
+                        request.verifyEverySeconds())
+                : request;
+    }
+
     /**
      * Stores a schedule, and returns its name.
      *

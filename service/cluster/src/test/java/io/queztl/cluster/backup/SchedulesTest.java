@@ -11,6 +11,7 @@ import io.queztl.api.backup.RetentionChange;
 import io.queztl.api.backup.ScheduleInfo;
 import io.queztl.api.backup.ScheduleRequest;
 import io.queztl.api.backup.VmSelection;
+import io.queztl.base.Secret;
 import io.queztl.base.files.DataFolder;
 import io.queztl.store.backup.ScheduleBook;
 import io.queztl.store.backup.StoredSchedule;
@@ -112,6 +113,24 @@ class SchedulesTest extends BackupsFixture {
         RetentionChange noDays = new RetentionChange(null, 0, null, null);
         backups.setSchedule(new ScheduleRequest(null, DB, place, HOUR, noDays, null), _ -> {});
         assertThat(only().keep()).isEqualTo(new Retention(12, 0, 0, 0));
+    }
+
+    @Test
+    void changeWithThePlaceAsListed_keepsItsSecrets() throws Exception {
+        define("db", Map.of());
+        String name =
+                schedule(
+                        DB,
+                        new BackupPlace(
+                                place.location(), Map.of("RESTIC_PASSWORD", Secret.of("hunter2"))),
+                        HOUR,
+                        1);
+        BackupPlace listed = new BackupPlace(only().place(), Map.of());
+        backups.setSchedule(new ScheduleRequest(name, DB, listed, 2 * HOUR, null, null), _ -> {});
+        assertThat(only().everySeconds()).isEqualTo(2 * HOUR);
+        assertThat(ScheduleBook.read(node.home()).plans().values())
+                .singleElement()
+                .matches(plan -> plan.place().variables().containsKey("RESTIC_PASSWORD"));
     }
 
     @Test
