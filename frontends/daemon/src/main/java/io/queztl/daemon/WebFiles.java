@@ -43,6 +43,7 @@ final class WebFiles {
                     "output.js",
                     "page.js",
                     "roles.js",
+                    "schedules.js",
                     "screen.js",
                     "snapshots.js",
                     "style.css",

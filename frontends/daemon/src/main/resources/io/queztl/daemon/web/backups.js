@@ -1,20 +1,19 @@
-// The backups in one place, and the schedules.
+// The backups in one place, or those of one VM.
 import {send, task, vmPath} from './api.js';
-import {field, form, hint, input, select} from './form.js';
+import {checkbox, field, form, hint, input, select} from './form.js';
 import {actionButton, list, titled} from './list.js';
-import {ago, button, bytes, date, fill, h, heading, keepCurrent, notify, span, vmAddress, withProgress} from './page.js';
+import {button, bytes, date, fill, h, heading, keepCurrent, notify, vmAddress, withProgress} from './page.js';
+import {may} from './roles.js';
+import {lastPlace, placeField, scheduleList} from './schedules.js';
 
-const PLACE = 'queztl.backups';
-const placeField = () => field('Place: a folder of the node, or restic:REPOSITORY',
-  input('place', {value: sessionStorage.getItem(PLACE), required: true, placeholder: '/backups'}), true);
-const path = (backup) => `/v1/backups/${encodeURIComponent(backup.name)}`;
+const inPlace = (backup, what = '') => `/v1/backups/${encodeURIComponent(backup.name)}${what}?place=${encodeURIComponent(backup.place)}`;
 
-/** Reading a place can be slow, so it is read again only after a change. */
-let stale = true;
+/** Counts the changes of this tab. Reading a place can be slow, so it is read again only after one. */
+let changes = 0;
 
 function showPlace(place) {
-  sessionStorage.setItem(PLACE, place);
-  stale = true;
+  lastPlace(place);
+  changes += 1;
 }
 
 async function vmField(chosen, ...more) {
@@ -32,74 +31,106 @@ export async function backUp(vm) {
   }, await vmField(vm, ...cluster), placeField());
 }
 
-async function schedule() {
-  form('Schedule backups', 'Save', ({target, place, hours, last}) =>
-    send('PUT', `${target}/backup-schedule`, {place, everySeconds: hours * 3600, keep: last && {last: Number(last)}}),
-  await vmField(), placeField(),
-  field('Hours between backups', input('hours', {type: 'number', min: 1, value: 24, required: true})),
-  field('Backups to keep', input('last', {type: 'number', min: 1, placeholder: 'all'})));
-}
+const restoreCluster = ({name, place}) => form(`Restore ${name}`, 'Restore', async (_, progress) => {
+  await task(`/v1/backups/${encodeURIComponent(name)}/restore`, {place}, progress);
+  location.hash = '#/nodes';
+}, hint('Its settings, labels, networks, groups and tokens are added to this cluster.'));
 
-const RESTORE = {title: 'Restore', applies: (backup) => !backup.damaged, run: async (backup) =>
-  form(`Restore ${backup.name}`, 'Restore', async ({name}, progress) => {
-    const made = await task(`${path(backup)}/restore`, {place: backup.place, name}, progress);
-    location.hash = made ? vmAddress(made.vm) : '#/nodes';
-  }, backup.state === 'cluster'
-    ? hint('Its settings, labels, networks, groups and tokens are added to this cluster.')
-    : field('Name of the new, stopped VM', input('name', {value: backup.vm}), true))};
+const restoreVm = (backup) => form(`Restore ${backup.name}`, 'Restore', async ({name, suffix, useVolumes, start}, progress) => {
+  const body = {place: backup.place, backups: [backup.name], name, suffix, useVolumes: Boolean(useVolumes), start: Boolean(start)};
+  location.hash = vmAddress((await task('/v1/backups/restore', body, progress)).vms[0]);
+},
+field('Name of the new VM', input('name', {placeholder: backup.vm})),
+field('Or a suffix, for a copy beside the original', input('suffix', {placeholder: '-copy'})),
+backup.volumes.length ? checkbox('useVolumes', 'Use the volumes that exist as they are, and do not restore them') : null,
+checkbox('start', 'Start it'));
 
-const VERIFY = {title: 'Verify', run: async ({name, place}) => {
+const RESTORE = {title: 'Restore', applies: (backup) => !backup.damaged,
+  run: async (backup) => (backup.state === 'cluster' ? restoreCluster : restoreVm)(backup)};
+
+const changing = (work) => (backup) => work(backup).finally(() => { changes += 1; });
+
+const VERIFY = {title: 'Verify', run: changing(async ({name, place}) => {
   const report = await withProgress(`Verifying ${name}`, (progress) => task('/v1/backups/verify', {place, backups: [name]}, progress));
   const {damaged} = report.backups[0];
   notify(damaged ? `${name} is damaged: ${damaged}` : `${name} is intact.`, Boolean(damaged));
-  stale = true;
-}};
+})};
 
-const REMOVE = {title: 'Delete', warning: 'A deleted backup cannot be restored.', run: async (backup) => {
-  await task(`${path(backup)}?place=${encodeURIComponent(backup.place)}`, undefined, () => {}, 1, 'DELETE');
-  stale = true;
-}};
+const PROTECT = {title: 'Protect', applies: (backup) => !backup.protectedByUser,
+  run: changing((backup) => send('PUT', inPlace(backup, '/protection')))};
 
-const UNSCHEDULE = {title: 'Unschedule', warning: 'Its backups remain.', run: (each) => send('DELETE', `${vmPath(each)}/backup-schedule`)};
+const UNPROTECT = {title: 'Unprotect', applies: (backup) => backup.protectedByUser, warning: 'A retention may then delete it.',
+  run: changing((backup) => send('DELETE', inPlace(backup, '/protection')))};
 
-const BACKUPS = [
-  {title: 'Name', value: (backup) => backup.name, cell: (backup) => titled(backup.name, backup.damaged ?? backup.state)},
+const REMOVE = {title: 'Delete', applies: (backup) => !backup.protectedByUser, warning: 'A deleted backup cannot be restored.',
+  run: changing((backup) => task(inPlace(backup), undefined, () => {}, 1, 'DELETE'))};
+
+const columns = (vm) => [
+  {title: 'Name', value: (backup) => `${backup.name} ${backup.place}`,
+    cell: (backup) => titled(backup.name, backup.damaged ?? [backup.state, backup.protectedByUser && 'protected', vm && backup.place].filter(Boolean).join(', '))},
   {title: 'Taken', value: (backup) => backup.taken, cell: (backup) => date(backup.taken)},
   {title: 'Size', kind: 'number', value: (backup) => backup.bytes,
     cell: (backup) => [bytes(backup.bytes), h('small', {}, `${bytes(backup.addedBytes)} added`)]},
-  {kind: 'actions', cell: (backup) => [RESTORE, VERIFY, REMOVE].map((action) => actionButton(action, backup))},
+  {kind: 'actions', cell: (backup) => [RESTORE, VERIFY, PROTECT, UNPROTECT, REMOVE].map((action) => actionButton(action, backup))},
 ];
 
-const SCHEDULES = [
-  {title: 'VM', value: (each) => each.vm, cell: (each) => titled(each.vm, each.place)},
-  {title: 'Every', value: (each) => each.everySeconds, cell: (each) => span(each.everySeconds)},
-  {title: 'Last backup', value: (each) => each.succeeded,
-    cell: (each) => [each.succeeded ? ago(each.succeeded) : 'none yet', each.problem && h('small', {class: 'bad'}, each.problem)]},
-  {kind: 'actions', cell: (each) => actionButton(UNSCHEDULE, each)},
-];
+/** `show(places, version)` reads the places if either argument is new. Each is read by itself, since one may hang. */
+function backupList(vm) {
+  const empty = h('span');
+  const notes = h('div');
+  const table = list(vm ? `backups of ${vm.name}` : 'backups', {columns: columns(vm), empty});
+  const found = new Map();
+  let current = [];
+  let latest;
+  const draw = () => {
+    const results = current.map((place) => found.get(place));
+    const none = results.every(Boolean) ? 'No backups here.' : 'Reading …';
+    fill(empty, current.length ? none : 'Open a place to see its backups.');
+    fill(notes, results.map((result) => result?.problem && h('p', {class: 'card warning'}, result.problem)));
+    table.show(results.flatMap((result) => result?.backups ?? []).sort((a, b) => (b.taken ?? '').localeCompare(a.taken ?? '')));
+  };
+  const read = async (place, version) => {
+    const result = await send('GET', `/v1/backups?place=${encodeURIComponent(place)}`).then(
+      (all) => ({backups: all.filter((each) => !vm || each.vm === vm.name).map((each) => ({...each, place, id: `${place}/${each.name}`}))}),
+      (error) => ({problem: error.message}));
+    if (version === latest) {
+      found.set(place, result);
+      draw();
+    }
+  };
+  return {
+    elements: [notes, table.element],
+    show(places, schedules) {
+      const version = JSON.stringify([places, schedules, changes]);
+      if (version !== latest) {
+        [current, latest] = [places, version];
+        draw();
+        places.forEach((place) => read(place, version));
+      }
+    },
+  };
+}
+
+const openButton = () => button('Open a place', () => form('Open a place', 'Open', ({place}) => showPlace(place), placeField()));
+
+/** A VM's schedules and, for an admin, its backups in their places and in the one last used. */
+export async function backupsOf(vm, gone) {
+  const planned = scheduleList(vm);
+  const stored = may('admin') ? backupList(vm) : null;
+  await keepCurrent(async () => [await planned.load()], (schedules) =>
+    stored?.show([...new Set([...schedules.map((each) => each.place), lastPlace()].filter(Boolean))], schedules), 5000, gone);
+  return [...planned.elements, ...stored ? [h('div', {class: 'bar heading'}, h('h2', {}, 'Backups'), openButton()), ...stored.elements] : []];
+}
 
 /** The page. */
 export async function backups(gone) {
   const where = h('span', {class: 'soft'});
-  const empty = h('span');
-  const stored = list('backups', {columns: BACKUPS, empty});
-  const planned = list('schedules', {columns: SCHEDULES, empty: 'No schedules yet.'});
-  let latest;
-  const load = async () => {
-    const schedules = await send('GET', '/v1/backup-schedules');
-    const place = sessionStorage.getItem(PLACE) ?? schedules[0]?.place;
-    const state = JSON.stringify(schedules);
-    if (stale || state !== latest) {
-      [stale, latest] = [false, state];
-      fill(empty, place ? 'No backups in this place.' : 'Open a place to see its backups.');
-      const all = place && await send('GET', `/v1/backups?place=${encodeURIComponent(place)}`).catch((error) => fill(empty, error.message));
-      fill(where, place);
-      stored.show((all ?? []).map((backup) => ({...backup, place, id: `${place}/${backup.name}`})).reverse());
-    }
-    return [schedules.map((each) => ({...each, name: each.vm}))];
-  };
-  await keepCurrent(load, planned.show, 10000, gone);
-  const open = () => form('Open a place', 'Open', ({place}) => showPlace(place), placeField());
-  return [heading('Backups', where, button('Open a place', open), button('Create backup', backUp, 'main')), stored.element,
-    h('div', {class: 'bar heading'}, h('h2', {}, 'Schedules'), button('Schedule backups', schedule)), planned.element];
+  const planned = scheduleList();
+  const stored = backupList();
+  await keepCurrent(async () => [await planned.load()], (schedules) => {
+    const place = lastPlace() ?? schedules[0]?.place;
+    fill(where, place);
+    stored.show(place ? [place] : [], schedules);
+  }, 10000, gone);
+  return [heading('Backups', where, openButton(), button('Create backup', backUp, 'main')), ...stored.elements, ...planned.elements];
 }

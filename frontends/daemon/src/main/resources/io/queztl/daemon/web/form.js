@@ -15,7 +15,7 @@ export const select = (name, options, chosen) => h('select', {name}, options.map
 }));
 
 /** A check box with its text. */
-export const checkbox = (name, text) => h('label', {class: 'wide choice'}, h('input', {type: 'checkbox', name}), text);
+export const checkbox = (name, text, checked) => h('label', {class: 'wide choice'}, h('input', {type: 'checkbox', name, checked}), text);
 
 /** A paragraph of explanation. */
 export const hint = (text) => h('p', {class: 'wide soft'}, text);

@@ -1,6 +1,7 @@
 // The page of one VM: its actions, and a tab for each view of it.
 import {ACTIONS} from './actions.js';
 import {send, vmPath} from './api.js';
+import {backupsOf} from './backups.js';
 import {charts} from './chart.js';
 import {details, stateOf} from './details.js';
 import {actionButton} from './list.js';
@@ -114,6 +115,7 @@ export async function machine(name, first, gone) {
     ...mayUse(vm) && await hasScreen(vm) && {screen: {title: 'Screen', create: live('./screen.js', 'screen')}},
     output: {title: 'Output', create: async (signal) => output(vm.name, path, signal)},
     snapshots: {title: 'Snapshots', create: (signal) => snapshotList(vm, signal)},
+    ...vm.id && {backups: {title: 'Backups', create: (signal) => backupsOf(vm, signal)}},
     json: {title: 'JSON', create: async () => json},
   };
   const panels = tabs(views, (id) => history.replaceState(null, '', vmAddress(name, id)), gone);

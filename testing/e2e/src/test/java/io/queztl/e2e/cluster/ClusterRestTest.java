@@ -2,9 +2,18 @@ package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.api.resource.VolumeService;
+import io.queztl.api.spec.Restart;
+import io.queztl.base.files.FileTrees;
+import io.queztl.base.files.Home;
 import io.queztl.e2e.daemon.Api;
 import io.queztl.e2e.daemon.Laptop;
+import io.queztl.node.LocalNode;
+import io.queztl.store.vm.AsideStore;
+import io.queztl.store.vm.VmMetadata;
+import io.queztl.store.vm.VmStore;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
@@ -45,6 +54,8 @@ class ClusterRestTest extends ClusterFixture {
                 .contains("queztl_cluster_members 3")
                 .containsPattern("queztl_vm_resident_bytes\\{.*node=\"node3\",vm=\"far\"}");
 
+        listVolumesAndCopiesOfOtherNodes(api);
+
         // A token of one member is valid on the others at once, and they share the audit log.
         Laptop laptop = new Laptop(folder);
         String other = Api.ofWebConsole(node(2).done("web").strip()).address();
@@ -64,5 +75,29 @@ class ClusterRestTest extends ClusterFixture {
         assertThat(laptop.done("--remote lab audit"))
                 .containsPattern("node2 +ops .* migration.migrate +far node1")
                 .containsPattern("node1 .* access.revokeToken +ops");
+    }
+
+    private void listVolumesAndCopiesOfOtherNodes(Api api) throws Exception {
+        Home far = cluster().home(3);
+        VolumeService volumes = new LocalNode(far).volumes();
+        volumes.create("distant", Map.of());
+        AsideStore.Origin origin =
+                new AsideStore.Origin(
+                        VmStore.newId(), "old", 1, Instant.EPOCH, "it has failed over");
+        VmMetadata metadata =
+                new VmMetadata(Instant.EPOCH, Path.of("/"), Restart.NO, false, Map.of());
+        AsideStore.Copy copy = AsideStore.of(far).create(origin, metadata, "{}", (_, _) -> {});
+        try {
+            assertThat(api.done("GET", "/v1/volumes?cluster=true&users=true").valueStream())
+                    .anyMatch(each ->
+                            each.path("name").asString().equals("distant")
+                                    && each.path("node").asString().equals("node3")
+                                    && each.has("users"));
+            assertThat(api.done("GET", "/v1/cluster/aside").path("node3").findValuesAsString("vm"))
+                    .contains("old");
+        } finally {
+            volumes.remove("distant");
+            FileTrees.deleteQuietly(copy.folder());
+        }
     }
 }

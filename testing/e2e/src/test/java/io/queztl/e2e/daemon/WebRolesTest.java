@@ -39,8 +39,9 @@ class WebRolesTest extends OwnFoldersFixture {
     private static final String OFFERS =
             """
              | tied | | Create VM, Shell, Start, Stop |
-            vm/web | Published port | JSON, Output, Overview, Snapshots | Add interface, Add volume, Disconnect, Edit, Force stop, Fork, Join a network, Migrate, Pause, Publish ports, Remove, Restart, Shell, Snapshot, Stop, Terminal, Unpublish | Add disk, Back up
-            vm/tied | onerror | JSON, Output, Overview, Snapshots | Start | Add disk, Add folder, Add interface, Add volume, Back up, Delete, Edit, Join a network, Migrate, Publish ports, Remove, Shell, Terminal
+            vm/web | Published port | Backups, JSON, Output, Overview, Snapshots | Add interface, Add volume, Disconnect, Edit, Force stop, Fork, Join a network, Migrate, Pause, Publish ports, Remove, Restart, Shell, Snapshot, Stop, Terminal, Unpublish | Add disk, Back up
+            vm/tied | onerror | Backups, JSON, Output, Overview, Snapshots | Start | Add disk, Add folder, Add interface, Add volume, Back up, Delete, Edit, Join a network, Migrate, Publish ports, Remove, Shell, Terminal
+            vm/idle/backups | 30 daily | Backups, JSON, Output, Overview, Snapshots | Delete, Edit, Migrate, Shell, Start, Terminal | Back up, Edit schedule, Open a place, Restore, Schedule backups, Unprotect, Unschedule, Verify
             images | Images | | Pull |
             volumes | spare | | Create volume, Enlarge | Delete
             networks | web | | Connect a VM, Create network |
@@ -88,11 +89,13 @@ class WebRolesTest extends OwnFoldersFixture {
             browser.open(owner.address());
             browser.awaitText("h1", "No token");
             operatorBuildsAServer();
+            adminSchedulesBackups();
             for (String role : ROLES) {
                 checkOffers(role);
             }
             assertThat(owner.done("GET", "/v1/audit").findValuesAsString("result"))
                     .containsOnly("done");
+            adminRestoresABackup();
             adminChangesDevices();
             adminWatchesATask();
             operatorTakesItApart();
@@ -121,9 +124,7 @@ class WebRolesTest extends OwnFoldersFixture {
     }
 
     private void photograph(String name) throws Exception {
-        Files.write(
-                Path.of("target/web-roles-%s.png".formatted(name)),
-                browser.picture());
+        Files.write(Path.of("target/web-roles-%s.png".formatted(name)), browser.picture());
     }
 
     private void awaitFacts(String text, boolean present) throws Exception {
@@ -160,16 +161,60 @@ class WebRolesTest extends OwnFoldersFixture {
         awaitFacts("→ 80", true);
     }
 
+    private void adminSchedulesBackups() throws Exception {
+        owner.done("POST", "/v1/vms", Json.write(Map.of("name", "idle", "start", false)));
+        visit("admin", "vm/idle/backups", "No schedule");
+        String place = folder.resolve("backups " + MARKUP).toString();
+        submit(
+                "Schedule backups",
+                "Save",
+                "place",
+                place,
+                "every",
+                "90m",
+                "verify",
+                "7d",
+                "last",
+                "24",
+                "daily",
+                "30");
+        browser.awaitText("#backups tbody", "90m24 last, 30 daily");
+        browser.press("Protect");
+        browser.awaitText("#backups", "protected");
+        photograph("backups");
+
+        // Another interval leaves the rest as it is.
+        browser.press("Edit schedule");
+        browser.fill("every", "2h");
+        photograph("schedule");
+        browser.press("Save");
+        browser.awaitText("#backups tbody", "2h24 last, 30 daily");
+        browser.awaitText("#backups tbody", "every 7d");
+    }
+
+    private void adminRestoresABackup() throws Exception {
+        visit("admin", "vm/idle/backups", "protected");
+        submit("Unschedule", "Unschedule");
+        browser.awaitText("#backups", "No schedule");
+        submit("Restore", "Restore", "suffix", "-copy");
+        browser.awaitText("h1", "idle-copy");
+    }
+
     private void checkOffers(String role) throws Exception {
         for (String line : OFFERS.lines().toList()) {
             String[] cells = line.split("\\|", -1);
             String page = cells[0].strip();
             visit(role, page, cells[1].strip());
+            boolean hasBackups = page.endsWith("backups") && role.equals("admin");
+            if (hasBackups) {
+                browser.awaitText("#backups", "protected");
+            }
             String allowed = String.join(",", List.of(cells).subList(2, 3 + ROLES.indexOf(role)));
             List<String> offered = new ArrayList<>(shown("main :is(button, .button):not(th *)"));
             if (page.equals("images") && !role.equals("viewer")) {
                 offered.removeAll(List.of("Run", "Delete")); // of the images that tests share
             }
+            offered.removeIf(text -> hasBackups && text.equals("Protect")); // a second backup
             assertThat(offered)
                     .as("%s on the page '%s'", role, page)
                     .hasSameElementsAs(words(allowed));
