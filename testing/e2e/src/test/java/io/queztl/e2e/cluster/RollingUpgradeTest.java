@@ -133,6 +133,15 @@ class RollingUpgradeTest {
                 && FailingCluster.hasStarted(stored);
     }
 
+    /** Restores a snapshot of the guest with this boot id. Returns the node that ran it. */
+    private String restore(String snapshot, String boot) throws Exception {
+        done("a", "restore -d --name copy " + snapshot);
+        assertThat(done("a", "exec copy cat /proc/sys/kernel/random/boot_id")).isEqualTo(boot);
+        String node = NODES.stream().filter(each -> runs(each, "copy")).findFirst().orElseThrow();
+        done("a", "rm -f copy");
+        return node;
+    }
+
     /** Has the VM "db" fail over from one node to another, with what it has just written. */
     private void failOver(String from, String to) throws Exception {
         done(from, "exec db sh -c", "echo " + from + " >/written; busybox sync");
@@ -190,18 +199,13 @@ class RollingUpgradeTest {
         // The old process under the new daemon, then new to old, and old to new.
         done("a", "migrate counter");
         done("a", "snapshot counter new");
+        assertThat(restore("old", boot)).isEqualTo("a");
         done("a", "cluster drain a");
         assertThat(runs("a", "counter")).isFalse();
         done("a", "cluster drain --undo a");
         done("b", "migrate counter a");
 
-        for (Map.Entry<String, String> each : Map.of("old", "a", "new", "c").entrySet()) {
-            String node = each.getValue();
-            done(node, "restore -d --name copy --node " + node, each.getKey());
-            assertThat(runs(node, "copy")).isTrue();
-            assertThat(done(node, "exec copy cat /proc/sys/kernel/random/boot_id")).isEqualTo(boot);
-            done(node, "rm -f copy");
-        }
+        assertThat(restore("new", boot)).as("where the drain has moved it").isIn("b", "c");
 
         failOver("b", "a");
         install("b", Launcher.ROOT);
