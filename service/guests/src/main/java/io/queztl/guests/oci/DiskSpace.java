@@ -1,5 +1,6 @@
 package io.queztl.guests.oci;
 
+import io.queztl.linux.ForeignErrors;
 import java.io.IOException;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
@@ -52,8 +53,7 @@ public final class DiskSpace {
      */
     public static boolean isBlamed(@Nullable Throwable failure, Path folder) {
         for (Throwable each = failure; each != null; each = each.getCause()) {
-            String text = each.getMessage() + "";
-            if (text.contains("No space left") || text.contains("quota exceeded")) {
+            if (ForeignErrors.isFull(each)) {
                 return true;
             }
         }
