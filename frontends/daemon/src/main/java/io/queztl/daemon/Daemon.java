@@ -67,6 +67,9 @@ public final class Daemon implements DaemonService {
 
     @Override
     public void run(Home home, Options options, PrintStream err) throws InterruptedException {
+        // The daemon's key stores, and one that Netty makes as a probe, exist only in memory.
+        // Protecting their keys against guessed passwords would add a second to its start.
+        System.setProperty("keystore.pkcs12.keyPbeIterationCount", "1");
         if (!QueztlProgram.isTraining()) {
             run(home, options, err, null);
             return;

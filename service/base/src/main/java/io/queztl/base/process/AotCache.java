@@ -18,9 +18,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The JVM's cache of loaded classes and profiles, with which a VM starts in two thirds of the time.
- * The script {@code queztl} builds it after a training run, which this class starts: a user's guest
- * that took over a recording JVM could plant code in all commands.
+ * The JVM's cache of loaded classes, with which a VM starts in two thirds of the time. The script
+ * {@code queztl} builds it after a training run, which this class starts: a user's guest that took
+ * over a recording JVM could plant code in all commands.
  */
 public final class AotCache {
     /** The system property in which the script names the cache, which may not exist yet. */

@@ -47,6 +47,7 @@ final class ClassPathJvm {
                     "-XX:ArchiveRelocationMode=0",
                     "-XX:-AOTAdapterCaching",
                     "-XX:-AOTStubCaching",
+                    "-XX:-AOTReplayTraining",
                     "-XX:-BytecodeVerificationRemote",
                     "-XX:MaxInlineSize=80",
                     "-XX:-ClipInlining");

@@ -41,8 +41,8 @@ public final class QueztlProgram {
 
     /**
      * For the daemon and the link; the script has these too. With the options that suit guests'
-     * code, C2 took a third of a member's CPU time. So it waits longer, except for ciphers: only
-     * its code uses the CPU's AES instructions.
+     * code, C2 took a third of a member's CPU time. So it waits longer, except for the callers of
+     * the intrinsics of AES-GCM: only its code uses the CPU's AES instructions.
      */
     private static final List<String> SERVICE_OPTIONS =
             List.of(
@@ -50,7 +50,9 @@ public final class QueztlProgram {
                     "-XX:Tier4MinInvocationThreshold=12000",
                     "-XX:Tier4CompileThreshold=300000",
                     "-XX:Tier4BackEdgeThreshold=800000",
-                    "-XX:CompileCommand=CompileThresholdScaling,com.sun.crypto.provider.*::*,0.01");
+                    compiledEarly("GHASH::update"),
+                    compiledEarly("CounterMode::crypt"),
+                    compiledEarly("GaloisCounterMode::implGCMCrypt"));
 
     private static final List<String> LINK_HEAP = List.of("-Xms16m", "-Xmn8m");
 
@@ -71,6 +73,12 @@ public final class QueztlProgram {
     }
 
     private QueztlProgram() {}
+
+    private static String compiledEarly(String method) {
+        return "-XX:CompileCommand=CompileThresholdScaling,com.sun.crypto.provider."
+                + method
+                + ",0.01";
+    }
 
     /** Whether the JVM records this process for the AOT cache. */
     public static boolean isTraining() {
