@@ -511,7 +511,9 @@ final class Qcow2Image implements DiskImage {
     /** The next cluster from here on that has an L2 table or a backing file behind it. */
     private long skipUnallocated(long at, long to) {
         long next = at;
-        while (next < to && backing == null && !tables.hasTable(next)) {
+        // An overlay can be far larger than its backing file.
+        long backed = backing == null ? 0 : backing.size();
+        while (next < to && next >= backed && !tables.hasTable(next)) {
             next = (next / tables.span() + 1) * tables.span();
         }
         return next;

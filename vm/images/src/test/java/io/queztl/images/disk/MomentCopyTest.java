@@ -429,6 +429,26 @@ class MomentCopyTest {
         assertThat(over).doesNotExist();
     }
 
+    /** A container's disk is as large as its host's. One step for each cluster would take hours. */
+    @Test
+    void overlayFarLargerThanItsBase_isSkippedByTables() throws Exception {
+        long size = 1L << 50;
+        Files.write(folder.resolve("base"), new byte[] {1, 2, 3, 4});
+        Path file = folder.resolve("large.qcow2");
+        Files.write(file, Qcow2Header.overlay(size, 16, "base", ImageFormat.RAW));
+        try (DiskImage image =
+                Images.open(file, ImageFormat.QCOW2, new ImageOptions(false, true))) {
+            long middle = size / 2;
+            image.write(middle, MemorySegment.ofArray(new byte[] {5}));
+            assertThat(image.zeroRun(0, size)).isZero();
+            assertThat(image.zeroRun(1 << 16, size - (1 << 16))).isEqualTo(middle - (1 << 16));
+            image.discard(middle + (1 << 16), middle - (1 << 16));
+            assertThat(image.zeroRun(middle, middle)).isZero();
+            image.writeZeroes(0, size, true);
+            assertThat(image.zeroRun(0, size)).isEqualTo(size);
+        }
+    }
+
     @Test
     void copyWhoseBaseWasWritten_isRefused() throws Exception {
         Path disk = make(Kept.OVERLAY_OF_RAW, new Random(1));
