@@ -1,6 +1,6 @@
 #!/bin/bash
-# images.sh REGISTRY: images of servers from Debian's packages, with the names and ways of the
-# well-known ones, into a registry. They are built in the current folder.
+# images.sh REGISTRY ARCHIVE: images of the servers in the archive of compose/images/debian.sh, with the
+# names and ways of the well-known ones, into a registry. They are built in the current folder.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 export BUILDAH_ISOLATION=chroot
@@ -17,14 +17,12 @@ image() {
     buildah push -q --tls-verify=false "$name" "docker://$registry/$name"
 }
 
-# The packages' own scripts make a database, which the image is to make when it starts.
-mmdebstrap --quiet --variant=minbase --include=postgresql-15,redis-server,nginx-light,socat \
-    --dpkgopt='path-exclude=/usr/share/man/*' --dpkgopt='path-exclude=/usr/share/doc/*' \
-    --customize-hook='rm -rf "$1"/var/lib/postgresql/15 "$1"/var/cache/apt/* "$1"/var/lib/apt/lists/*' \
-    bookworm files.tar
 container=$(buildah from scratch)
-buildah add -q "$container" files.tar / >/dev/null
+buildah add -q "$container" "$2" / >/dev/null
 buildah copy -q "$container" "$here/postgres.sh" /usr/local/bin/docker-entrypoint.sh >/dev/null
+# The images share this layer, which is then packed and sent only once.
+buildah commit -q --rm "$container" base >/dev/null
+container=$(buildah from --pull-never base)
 paths=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 
 image socat:1 "$1" --cmd '["socat"]'

@@ -10,6 +10,7 @@ CMD ["redis-server", "--protected-mode", "no"]
 
 FROM debian:12 AS nginx
 RUN ln -sf /dev/stdout /var/log/nginx/access.log && ln -sf /dev/stderr /var/log/nginx/error.log \
+    && rm /etc/nginx/sites-enabled/* \
     && echo 'server { listen 80; root /usr/share/nginx/html; }' >/etc/nginx/conf.d/default.conf
 EXPOSE 80
 STOPSIGNAL SIGQUIT

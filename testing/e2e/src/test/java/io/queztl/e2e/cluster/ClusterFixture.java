@@ -54,7 +54,7 @@ public abstract class ClusterFixture {
     }
 
     @AfterEach
-    final void removeWhatWasCreated() throws Exception {
+    final void removeVms() throws Exception {
         if (shared == null) {
             return;
         }

@@ -59,13 +59,19 @@ public abstract class ComposeFixture {
     public static Path debian() throws Exception {
         Path script = PROJECTS.resolve("images/debian.sh");
         String name = "compose-%08x.tar".formatted(Files.readString(script).hashCode());
-        Path archive = Launcher.ROOT.resolve("testing/e2e/target").resolve(name);
+        Path archive = CacheFolder.of(new Home(System.getenv())).folder("suites").resolve(name);
         if (!Files.exists(archive)) {
             Prerequisites.require(
                     Files.exists(Tool.find("mmdebstrap")), "mmdebstrap is not installed");
-            Path part = archive.resolveSibling(name + ".part");
-            Tool.run(script.toString(), part.toString());
-            Files.move(part, archive);
+            // Two test JVMs may need it at once.
+            Tool.run(
+                    "flock",
+                    archive + ".lock",
+                    "sh",
+                    "-c",
+                    "[ -e \"$1\" ] || { \"$0\" \"$1.part\" && mv \"$1.part\" \"$1\"; }",
+                    script.toString(),
+                    archive.toString());
         }
         return archive;
     }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.json.Json;
 import io.queztl.base.json.JsonObject;
+import io.queztl.e2e.docker.ComposeFixture;
 import io.queztl.e2e.support.LocalRegistry;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Tool;
@@ -174,7 +175,8 @@ class OutsideProjectTest {
     void testcontainers_hasDatabases() throws Exception {
         Path project = project("containers");
         try (LocalRegistry registry = LocalRegistry.start(folder)) {
-            String _ = run(folder, project.resolve("images.sh").toString(), registry.host());
+            String script = project.resolve("images.sh").toString();
+            String _ = run(folder, script, registry.host(), ComposeFixture.debian().toString());
             String said = maven(project, "test", "-Dregistry=" + registry.host());
             assertThat(said).contains("Tests run: 7, Failures: 0, Errors: 0, Skipped: 0");
             tell(said, "started ");

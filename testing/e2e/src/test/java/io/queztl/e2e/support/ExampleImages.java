@@ -10,8 +10,10 @@ import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
@@ -43,10 +45,10 @@ public final class ExampleImages {
 
     private ExampleImages() {}
 
-    /** Serves the same image by any name, at a free port of this host. */
+    /** Serves one new image by any name, at a free port of this host. */
     public static HttpServer serve(Path busybox) throws IOException {
         Map<String, byte[]> files = new HashMap<>();
-        byte[] layer = layer(Files.readAllBytes(busybox));
+        byte[] layer = layer(Files.readAllBytes(busybox), FileTime.from(Instant.now()));
         String sum = digest(layer);
         String config =
                 """
@@ -129,10 +131,24 @@ public final class ExampleImages {
         }
     }
 
-    /** Returns a layer with busybox as its programs. */
+    /**
+     * Returns a layer with busybox as its programs. It is always the same, so that tests share its
+     * disk and its cached guests.
+     */
     public static byte[] layer(byte[] busybox) throws IOException {
+        return layer(busybox, FileTime.from(Instant.parse("2026-01-01T00:00:00Z")));
+    }
+
+    private static byte[] layer(byte[] busybox, FileTime modified) throws IOException {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-        try (TarArchiveOutputStream tar = new TarArchiveOutputStream(bytes)) {
+        try (TarArchiveOutputStream tar =
+                new TarArchiveOutputStream(bytes) {
+                    @Override
+                    public void putArchiveEntry(TarArchiveEntry entry) throws IOException {
+                        entry.setModTime(modified);
+                        super.putArchiveEntry(entry);
+                    }
+                }) {
             file(tar, "bin/busybox", busybox);
             for (String program : PROGRAMS) {
                 TarArchiveEntry link = new TarArchiveEntry("bin/" + program, TarConstants.LF_LINK);
