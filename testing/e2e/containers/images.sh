@@ -6,7 +6,7 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 export BUILDAH_ISOLATION=chroot
 buildah() { command buildah --root "$PWD/store" --runroot "$PWD/run" --storage-driver vfs "$@"; }
 # Without root, the store has files of subordinate ids, which the user cannot delete directly.
-[ $EUID = 0 ] || trap 'command buildah unshare rm -rf store' EXIT
+trap 'if [ $EUID = 0 ]; then rm -rf store; else command buildah unshare rm -rf store; fi' EXIT
 
 # image NAME OPTIONS...: the container as it is, with these settings, into the registry
 image() {
