@@ -6,6 +6,7 @@ import io.queztl.api.Node;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmInfo;
 import io.queztl.api.VmRef;
+import io.queztl.api.backup.BackupService;
 import io.queztl.api.cluster.ClusterService;
 import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.cluster.DrainResult;
@@ -91,6 +92,7 @@ final class FakeCluster implements MigrationService {
                             case "cluster" -> members;
                             case "migrations" -> this;
                             case "groups" -> partial(GroupService.class, this::groups);
+                            case "backups" -> partial(BackupService.class, (_, _) -> List.of());
                             case "list" -> vms;
                             case "usage" -> new HostUsage(1.5, 4096);
                             case "resolve" -> resolve(arguments[0]);
