@@ -64,6 +64,11 @@ public final class ForeignErrors {
         return says(e, "is there a repository");
     }
 
+    /** Before version 0.17, restic has no exit status for this either. */
+    public static boolean isLockedResticRepository(IOException e) {
+        return says(e, "already locked");
+    }
+
     /** A runner of an earlier version lacks a command. All versions quote it. */
     public static boolean isUnknownControlCommand(RuntimeException e, String command) {
         return says(e, "command '" + command + "'");

@@ -3,6 +3,7 @@ package io.queztl.store.backup;
 import io.queztl.api.backup.BackupPlace;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostProgram;
+import io.queztl.linux.ForeignErrors;
 import io.queztl.linux.Redaction;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -70,9 +71,12 @@ final class Restic {
         long end = System.nanoTime() + Math.min(LOCK_WAIT.toNanos(), limit.toNanos());
         try {
             while (attempt(limit, input, arguments) instanceof String failure) {
-                if (!failure.contains("already locked") || System.nanoTime() - end > 0) {
-                    throw new IOException(
-                            "restic %s has failed: %s".formatted(arguments.getFirst(), failure));
+                IOException e =
+                        new IOException(
+                                "restic %s has failed: %s"
+                                        .formatted(arguments.getFirst(), failure));
+                if (!ForeignErrors.isLockedResticRepository(e) || System.nanoTime() - end > 0) {
+                    throw e;
                 }
                 attempt(limit, null, List.of("unlock")); // removes only the locks of dead processes
                 Thread.sleep(LOCK_POLL);
