@@ -228,6 +228,7 @@ class SshForwarderTest {
     }
 
     @Test
+    @SecondCase
     void whatIsNoSsh_endsOnlyItsConnection() throws Exception {
         Random random = new Random(Seeds.seed("SshForwarderTest.noSsh"));
         try (SshForwarder server = SshForwarder.start("known", told::add)) {

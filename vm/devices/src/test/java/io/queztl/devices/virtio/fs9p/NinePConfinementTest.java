@@ -5,6 +5,7 @@ import static io.queztl.devices.virtio.fs9p.NinePLayout.*;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.devices.share.Share;
+import io.queztl.limits.SecondCase;
 import io.queztl.linux.HostFolder;
 import io.queztl.testkit.random.Seeds;
 import java.io.IOException;
@@ -108,6 +109,7 @@ class NinePConfinementTest extends NinePFixture {
      */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
+    @SecondCase
     void racingRenames_neverLetOut(boolean byName) throws Exception {
         if (byName) {
             replaceDevice(HostFolder.openByName(bytes(shared)), false);
