@@ -113,7 +113,8 @@ modules=()
 if [ -n "$names" ]; then
     arguments+=("-Dtest=$names" -Dsurefire.failIfNoSpecifiedTests=false -Dqueztl.debian13.skip=true)
     mapfile -t modules < <(modules_of "$names")
-    [[ $set != first || ${modules[*]} != *testing/e2e* ]] || packages=--rest
+    # A pattern may match end-to-end tests.
+    [[ $set != first || ${modules[*]:-testing/e2e} != *testing/e2e* ]] || packages=--rest
 elif [ "$set" = first ]; then
     arguments+=('-Dqueztl.unit.groups=!second-case' -Dqueztl.e2e.groups=journey -Dqueztl.debian13.skip=true)
 elif [ "$set" = rest ]; then
