@@ -18,7 +18,6 @@ if command -v flock >/dev/null 2>&1; then flock 9; fi
 modules='--projects frontends/daemon,vm/hotspot --also-make'
 tests=-Dmaven.test.skip=true
 stale=
-heap=-Xms512m
 case ${1:-} in
     --if-needed)
         shift
@@ -35,8 +34,6 @@ case ${1:-} in
         tests='-DskipTests -Dqueztl.strict=true'
         # Maven does not compile a source again when only the compiler's options change.
         stale=--all
-        # Error Prone's data outlives a small young generation.
-        heap='-Xms2g -Xmn1400m'
         ;;
 esac
 
@@ -54,7 +51,7 @@ compile() {
     rm -f target/build.failed
     # shellcheck disable=SC2086
     {
-        MAVEN_OPTS="${MAVEN_OPTS:--XX:+UseSerialGC -XX:TieredStopAtLevel=1 $heap}" \
+        MAVEN_OPTS="${MAVEN_OPTS:--XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xms512m}" \
             ./mvnw -B -ntp -Dstyle.color=never --threads 1C -Dqueztl.stale package $modules $tests "$@" 2>&1 9>&- ||
             touch target/build.failed
     } | progress
