@@ -6,6 +6,8 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayDeque;
 import java.util.BitSet;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -60,7 +62,10 @@ final class OldContent {
     private boolean begun;
     private boolean held;
     private final BitSet taken = new BitSet();
-    private final BitSet reading = new BitSet();
+
+    /** The ends of the runs that are being read, by their starts. */
+    private final TreeMap<Integer, Integer> reading = new TreeMap<>();
+
     private final ArrayDeque<Piece> kept = new ArrayDeque<>();
     private final ArrayDeque<MemorySegment> buffers = new ArrayDeque<>();
 
@@ -233,17 +238,16 @@ final class OldContent {
         synchronized (this) {
             start = taken.nextClearBit(Math.max(from, first));
             while (start >= to) {
-                int busy = reading.nextSetBit(from);
-                if (stopped != null || busy < 0 || busy >= to) {
+                Map.Entry<Integer, Integer> busy = reading.lowerEntry(to);
+                if (stopped != null || busy == null || busy.getValue() <= from) {
                     return false;
                 }
                 await(PATIENCE_NANOS);
                 start = taken.nextClearBit(Math.max(from, first));
             }
-            int next = taken.nextSetBit(start);
-            count = Math.min(Math.min(next < 0 ? to : next, to) - start, LOOK);
+            count = clearRun(taken, start, Math.min(to - start, LOOK));
             taken.set(start, start + count);
-            reading.set(start, start + count);
+            reading.put(start, start + count);
             if (from <= first) {
                 first = start + count;
             }
@@ -277,7 +281,12 @@ final class OldContent {
     private synchronized void giveBack(int from, int to) {
         if (from < to) {
             taken.clear(from, to);
-            reading.clear(from, to);
+            int start = reading.floorKey(from);
+            if (start == from) {
+                reading.remove(start);
+            } else {
+                reading.put(start, from);
+            }
             first = Math.min(first, from);
             notifyAll();
         }
@@ -285,13 +294,21 @@ final class OldContent {
 
     /** These units may change. */
     private synchronized void took(int from, int to, @Nullable Piece piece) {
-        reading.clear(from, to);
+        if (from < to) {
+            reading.remove(from);
+        }
         // Where nothing is below the copy, zeroes are what it has anyway.
         boolean needed = below != Below.NOTHING || piece != null && piece.data() != null;
         if (piece != null && needed && stopped == null) {
             kept.add(piece);
         }
         notifyAll();
+    }
+
+    /** Counts the clear bits from a start on, and looks no further than {@code most} bits. */
+    private static int clearRun(BitSet bits, int start, int most) {
+        int next = bits.get(start, start + most).nextSetBit(0);
+        return next < 0 ? most : next;
     }
 
     private long offset(int unit) {
@@ -315,10 +332,7 @@ final class OldContent {
         return switch (below) {
             case NOTHING -> 0;
             case LOWEST -> alike(start, count, this::inherited);
-            case EARLIER -> {
-                int next = changed.nextSetBit(start);
-                yield next < 0 ? count : Math.min(count, next - start);
-            }
+            case EARLIER -> clearRun(changed, start, count);
         };
     }
 

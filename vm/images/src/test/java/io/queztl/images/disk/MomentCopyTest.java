@@ -449,6 +449,27 @@ class MomentCopyTest {
         }
     }
 
+    /** If each step searched all of the disk's units, this would take an hour. */
+    @Test
+    void copyOfAnEmptyDiskOf16Terabytes_ends() throws Exception {
+        long size = 1L << 44;
+        Files.write(folder.resolve("base"), new byte[] {1, 2, 3, 4});
+        Path file = folder.resolve("large.qcow2");
+        Files.write(file, Qcow2Header.overlay(size, 16, "base", ImageFormat.RAW));
+        ImageOptions options = new ImageOptions(false, true);
+        Path copied = folder.resolve("disk0.qcow2");
+        try (CopyBeforeWrite image =
+                        new CopyBeforeWrite(Images.open(file, ImageFormat.QCOW2, options));
+                MomentCopy copy = image.copyTo(copied)) {
+            copy.begin();
+            image.write(size - 1, MemorySegment.ofArray(new byte[] {5}));
+            copy.await();
+        }
+        try (DiskImage copy = Images.open(copied, ImageFormat.QCOW2, options)) {
+            assertThat(copy.zeroRun(1 << 16, size - (1 << 16))).isEqualTo(size - (1 << 16));
+        }
+    }
+
     @Test
     void copyWhoseBaseWasWritten_isRefused() throws Exception {
         Path disk = make(Kept.OVERLAY_OF_RAW, new Random(1));
