@@ -24,7 +24,7 @@ import java.util.concurrent.TimeUnit;
  * pods of StatefulSets. It has no kubelet, which would change its host, so no pod ever runs.
  */
 final class TestKubernetes implements AutoCloseable {
-    private final Path folder = Files.createTempDirectory("queztl-kubernetes");
+    private final Path folder = Files.createTempDirectory("test-kubernetes");
     private final Path config = folder.resolve("config");
     private final Map<String, Process> servers = new LinkedHashMap<>();
 

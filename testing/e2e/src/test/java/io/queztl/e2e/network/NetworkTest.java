@@ -185,7 +185,7 @@ class NetworkTest extends ProcessesFixture {
     void passt_givesAnAddress() throws Exception {
         Prerequisites.require(
                 Files.isExecutable(Path.of("/usr/bin/passt")), "passt is not installed");
-        Path open = Files.createTempDirectory(Path.of("/tmp"), "queztl-passt");
+        Path open = Files.createTempDirectory(Path.of("/tmp"), "test-passt");
         try {
             // passt gives up its rights before it makes the socket.
             Files.setPosixFilePermissions(open, PosixFilePermissions.fromString("rwxrwxrwx"));

@@ -44,7 +44,7 @@ public final class Tool {
     /** Runs a program without input, whether it succeeds or not. */
     public static Queztl.Result result(ProcessBuilder builder)
             throws IOException, InterruptedException {
-        Path err = Files.createTempFile("queztl-tool", ".err");
+        Path err = Files.createTempFile("test-tool", ".err");
         try {
             Process process = builder.redirectError(err.toFile()).start();
             process.getOutputStream().close();
