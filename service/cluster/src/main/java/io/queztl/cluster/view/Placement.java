@@ -16,6 +16,7 @@ import io.queztl.cluster.scheduler.Scheduler;
 import io.queztl.cluster.scheduler.Workload;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.Setting;
+import io.queztl.cluster.state.VmChange;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.node.NodeFacts;
 import io.queztl.store.vm.VmStore;
@@ -66,7 +67,8 @@ final class Placement {
         }
         String id = VmStore.newId();
         try {
-            Choice choice = choose(id, vm, vm.autoRemove() ? cluster.store().current() : quorum());
+            ClusterState state = vm.autoRemove() ? cluster.store().current() : quorum();
+            Choice choice = choose(id, vm, state);
             String node = choice.node();
             VmDefinition supplied =
                     node.equals(cluster.self())
@@ -77,6 +79,9 @@ final class Placement {
                                             vm,
                                             step -> progress.accept("queztl: " + step + " ..."))
                                     .withFolder(null);
+            if (!vm.autoRemove() && vm.spec().name() instanceof String name) {
+                requireSameHolder(name, state, quorum());
+            }
             T result = creation.on(node, id, supplied);
             if (!vm.autoRemove()) {
                 Reasons.record(cluster.store(), id, node, choice.reason());
@@ -85,6 +90,17 @@ final class Placement {
         } finally {
             synchronized (this) {
                 pending.remove(id);
+            }
+        }
+    }
+
+    /** A new VM must not displace one that has got its name while its image was copied. */
+    static void requireSameHolder(String name, ClusterState before, ClusterState now) {
+        for (VmRecord holder : now.vms().values()) {
+            if (holder.name().equals(name)
+                    && !(before.vms().get(holder.id()) instanceof VmRecord earlier
+                            && earlier.name().equals(name))) {
+                throw VmChange.taken(name, holder.node());
             }
         }
     }

@@ -291,7 +291,7 @@ public final class VmStore {
     }
 
     /**
-     * Names a starting VM. A stopped VM that has the name is renamed.
+     * Names a starting VM. A stopped VM that had the name when this one was stored is renamed.
      *
      * @param notices receives a message about that
      */
@@ -306,7 +306,7 @@ public final class VmStore {
             if (other.id().equals(vm.id())) {
                 return other;
             }
-            if (!other.isHere()) {
+            if (!other.isHere() || isNamedAfter(name, vm)) {
                 throw taken(name);
             }
             String free = freeName(name, other.id());
@@ -316,6 +316,18 @@ public final class VmStore {
                             .formatted(name, free, free));
         }
         return new StoredVm(vm.id(), name, vm.folder());
+    }
+
+    /**
+     * Returns whether a name has changed hands since a VM was stored. Its holder is then not the
+     * one that the user has meant, or that the user's role was checked against.
+     */
+    private boolean isNamedAfter(String name, StoredVm vm) throws IOException {
+        Instant named =
+                Files.getLastModifiedTime(link(name), LinkOption.NOFOLLOW_LINKS).toInstant();
+        // A date in the future comes from a clock that has been wrong.
+        return named.isAfter(Files.getLastModifiedTime(vm.description()).toInstant())
+                && !named.isAfter(Instant.now());
     }
 
     /** Gives a displaced VM a name similar to the one it had. */

@@ -110,6 +110,17 @@ class VmStoreTest {
     }
 
     @Test
+    void nameThatIsTakenDuringAStart_staysWithItsHolder() throws IOException {
+        StoredVm starting = store().create(VmMetadata.now(Restart.NO), SPEC);
+        Files.setLastModifiedTime(starting.description(), FileTime.fromMillis(0));
+        StoredVm ledger = create("ledger");
+
+        assertThatThrownBy(() -> store().name(starting, "ledger", told::add))
+                .hasMessageContaining("there is a VM 'ledger' already");
+        assertThat(store().find("ledger")).isEqualTo(ledger);
+    }
+
+    @Test
     void runningVm_keepsItsNameAndIsNotDeleted() throws IOException {
         StoredVm vm = create("web");
         try (VmLock hold = VmLock.take(vm)) {
