@@ -8,8 +8,11 @@ import io.queztl.api.resource.VolumeService;
 import io.queztl.api.spec.Volume;
 import io.queztl.base.ErrorCode;
 import io.queztl.node.SpecResolver;
+import io.queztl.store.cluster.MemberFile;
+import io.queztl.store.vm.VmFile;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -82,6 +85,16 @@ class ClusterVolumesTest extends ViewFixture {
                 "on node 'b', which does not answer",
                 () -> onA().create("data", Map.of()));
         assertThat(onA().create("other", Map.of()).node()).isNull();
+    }
+
+    @Test
+    void volumeOfASilentNode_isKnownToTheNextDaemon() throws Exception {
+        createOnB();
+        assertThat(onA().elsewhere()).hasSize(1);
+
+        Path file = MemberFile.folder(a.local.home()).resolve("volumes.json");
+        assertThat(VmFile.read(file, VolumeDirectory.Known.class).nodes())
+                .isEqualTo(Map.of("b", List.of("data")));
     }
 
     @Test

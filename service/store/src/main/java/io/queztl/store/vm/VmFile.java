@@ -126,7 +126,11 @@ public final class VmFile {
                         "it has version %s, and this Queztl reads version %d; use a newer one"
                                 .formatted(members.get(VERSION_NAME), VERSION));
             }
-            return JSON.read(type, members);
+            Map<?, ?> own = new LinkedHashMap<>(members);
+            if (type.getRecordComponents().length == 1) {
+                own.remove(VERSION_NAME); // a record of a single map would take it for an entry
+            }
+            return JSON.read(type, own);
         } catch (Json.SyntaxException | RecordJson.ShapeException | IllegalArgumentException e) {
             throw new FileSystemException(file, null, "it is invalid: " + e.getMessage());
         }
