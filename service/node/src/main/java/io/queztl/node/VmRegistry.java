@@ -34,6 +34,9 @@ public interface VmRegistry {
     String run(VmDefinition vm, Consumer<String> progress, Creation creation)
             throws IOException, InterruptedException;
 
+    /** Frees the names, ports and addresses of the VMs that have just been deleted. */
+    default void refresh() throws InterruptedException {}
+
     /** Returns the names of the VMs on other nodes. */
     Set<String> namesElsewhere() throws InterruptedException;
 }

@@ -38,6 +38,27 @@ record Chosen(String name, Manifest manifest) {
             Instant now,
             Consumer<String> warnings)
             throws IOException {
+        for (int listing = 1; ; listing++) {
+            List<String> listed = repository.names();
+            try {
+                return choose(repository, request, cluster, now, warnings);
+            } catch (IOException | CommandException e) {
+                // A retention may have replaced the newest backup of a VM before it was held.
+                repository.refresh();
+                if (listing == Repository.LISTINGS || listed.stream().allMatch(repository::has)) {
+                    throw e;
+                }
+            }
+        }
+    }
+
+    private static List<Chosen> choose(
+            Repository repository,
+            RestoreRequest request,
+            boolean cluster,
+            Instant now,
+            Consumer<String> warnings)
+            throws IOException {
         Map<String, List<String>> bySubject = new TreeMap<>();
         for (String name : repository.names()) {
             if (request.before() == null || !Repository.isAfter(name, request.before())) {

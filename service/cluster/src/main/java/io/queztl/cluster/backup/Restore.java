@@ -93,6 +93,9 @@ final class Restore implements AutoCloseable {
                 ofCluster = backup;
             }
         }
+        if (!vms.isEmpty()) {
+            members.registry(vms.getFirst().id()).refresh();
+        }
         plan(cluster);
         volumes.stage();
         for (VmRestore vm : vms) {
@@ -110,9 +113,9 @@ final class Restore implements AutoCloseable {
         return names.stream().sorted().toList();
     }
 
-    private void plan(@Nullable Cluster cluster) throws IOException {
+    private void plan(@Nullable Cluster cluster) throws IOException, InterruptedException {
         Set<String> names = new HashSet<>();
-        ClusterState state = cluster == null ? null : cluster.store().current();
+        ClusterState state = cluster == null || vms.isEmpty() ? null : cluster.store().latest();
         long bytes = 0;
         for (VmRestore vm : vms) {
             if (!names.add(vm.name())) {

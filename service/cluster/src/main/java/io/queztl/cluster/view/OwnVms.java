@@ -273,6 +273,11 @@ final class OwnVms implements VmOwner {
             }
 
             @Override
+            public void refresh() throws InterruptedException {
+                ClusterNames _ = ClusterNames.gather(cluster);
+            }
+
+            @Override
             public Set<String> namesElsewhere() throws InterruptedException {
                 return ClusterNames.gather(cluster).elsewhere();
             }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.queztl.api.backup.BackupFile;
 import io.queztl.api.backup.BackupPath;
 import io.queztl.api.backup.RestoreRequest;
+import io.queztl.api.backup.Retention;
 import io.queztl.api.backup.VmSelection;
 import io.queztl.api.control.VmStream;
 import io.queztl.api.resource.NetworkRequest;
@@ -14,6 +15,9 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.api.spec.VolumePaths;
 import io.queztl.node.VmDamage;
+import io.queztl.store.backup.Repository;
+import io.queztl.store.backup.Storage;
+import io.queztl.store.backup.Storages;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
@@ -94,6 +98,17 @@ class RestoreTest extends BackupsFixture {
         assertThat(node.volumes().users("uploads")).containsExactlyInAnyOrder("web", "worker");
         backups.restore("web", place, "copy", printed::add);
         assertThat(order("uploads-restored-1")).hasContent("older order");
+    }
+
+    @Test
+    void newestBackupThatARetentionReplaces_isFollowedByItsSuccessor() throws Exception {
+        Storage storage = Storages.of(home, () -> now).open(place, false, () -> {});
+        try (Repository listed = new Repository(storage, () -> now, () -> {})) {
+            String successor = backUp("web");
+            backups.prune("web", place, new Retention(1, 0, 0, 0), false, printed::add);
+
+            assertThat(Chosen.of(listed, "web", now, printed::add).name()).isEqualTo(successor);
+        }
     }
 
     @Test

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.PlacementSpec;
 import io.queztl.base.ErrorCode;
+import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.MemberChange;
 import io.queztl.cluster.state.VmRecord;
 import java.util.List;
@@ -47,6 +48,27 @@ class PlacementTest extends ViewFixture {
                 ErrorCode.INVALID_ARGUMENT,
                 "in no cluster",
                 () -> new TestMember("c").local.create(near));
+    }
+
+    @Test
+    void vmThatGetsTheNameDuringAPlacement_isNotDisplaced() throws Exception {
+        ClusterState free = store.current();
+        a.command().create(vm("db"));
+        ClusterState taken = store.current();
+
+        Placement.requireSameHolder("db", taken, taken);
+        assertFails(
+                ErrorCode.CONFLICT, "'db'", () -> Placement.requireSameHolder("db", free, taken));
+    }
+
+    @Test
+    void restore_doesNotSeeTheRecordOfAVmThatWasJustDeleted() throws Exception {
+        a.command().create(vm("db").withNode("b"));
+        b.local.remove("db", false);
+        assertThat(records()).containsExactly("db@b");
+
+        a.registry().refresh();
+        assertThat(records()).isEmpty();
     }
 
     @Test

@@ -33,7 +33,9 @@ import io.queztl.node.LocalNode;
 import io.queztl.node.Nodes;
 import io.queztl.node.StartQueue;
 import io.queztl.node.Supervision;
+import io.queztl.node.VmRegistry;
 import io.queztl.store.cluster.MemberFile;
+import io.queztl.store.vm.VmStore;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.SocketChannel;
@@ -140,6 +142,10 @@ abstract class ViewFixture {
         /** The node of a command. */
         Node command() {
             return Nodes.over(local);
+        }
+
+        VmRegistry registry() {
+            return requireNonNull(part).registry(VmStore.newId());
         }
 
         void checkLeave(String member) throws IOException, InterruptedException {

@@ -38,8 +38,6 @@ public final class Pruner {
     /** How much of deleted manifests is in memory, in case they must be put back. */
     private static final long UNDO_BYTES = 64 << 20;
 
-    private static final int LISTINGS = 5;
-
     private final Repository repository;
     private final Storage storage;
     private final Consumer<String> warnings;
@@ -204,7 +202,7 @@ public final class Pruner {
     /** Removes the packs that are in use from a set; returns false if that cannot be known. */
     private boolean subtractUsed(Set<String> packs) throws IOException {
         String obstacle = "backups are being deleted by another command";
-        for (int listing = 0; listing < LISTINGS; listing++) {
+        for (int listing = 0; listing < Repository.LISTINGS; listing++) {
             requireCompleteListing();
             Map<String, String> failures = readManifests(packs);
             if (failures.isEmpty()) {

@@ -45,6 +45,9 @@ public final class Repository implements Closeable {
     /** Marks a backup that must not be deleted. */
     static final String PROTECTED = ".protected";
 
+    /** How often a place is listed while others delete backups in it. */
+    public static final int LISTINGS = 5;
+
     private static final Pattern NAME = Pattern.compile("(\\w[\\w.-]*)-\\d{8}-\\d{6}-\\d{3}");
     private static final DateTimeFormatter TIME =
             DateTimeFormatter.ofPattern("-uuuuMMdd-HHmmss-SSS", Locale.ROOT)
@@ -268,19 +271,26 @@ public final class Repository implements Closeable {
      */
     public List<BackupInfo> list() throws IOException {
         Check listed = manifest -> damage(manifest, manifest.packs().keySet());
-        List<BackupInfo> first = new ArrayList<>();
-        for (String name : names()) {
-            first.add(describe(name, listed));
-        }
-        if (first.stream().anyMatch(each -> each.damaged() != null)) {
-            refresh(); // a backup that is being written or deleted looks damaged for a moment
-        }
-        List<BackupInfo> all = new ArrayList<>();
-        for (BackupInfo each : first) {
-            if (!isGone(each.name())) {
-                all.add(each.damaged() == null ? each : describe(each.name(), listed));
+        Map<String, BackupInfo> described = new TreeMap<>();
+        for (int listing = 1; ; listing++) {
+            boolean again = false;
+            for (String name : names()) {
+                BackupInfo earlier = described.get(name);
+                if (earlier == null || earlier.damaged() != null) {
+                    BackupInfo backup = describe(name, listed);
+                    described.put(name, backup);
+                    again |= earlier == null && backup.damaged() != null;
+                }
             }
+            if (!again || listing == LISTINGS) {
+                break;
+            }
+            // A backup that is being written or deleted looks damaged for a moment, and one that a
+            // retention has deleted has a successor.
+            refresh();
+            described.keySet().removeIf(this::isGone);
         }
+        List<BackupInfo> all = new ArrayList<>(described.values());
         all.addAll(describeUnreadable());
         return all;
     }

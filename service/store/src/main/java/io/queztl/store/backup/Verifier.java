@@ -27,7 +27,11 @@ public final class Verifier {
 
     /** Reports on all backups, and on whatever the listing could not read. */
     public List<BackupInfo> verifyAll() throws IOException {
-        List<BackupInfo> all = new ArrayList<>(verify(repository.names()));
+        List<BackupInfo> all = new ArrayList<>();
+        // A retention can replace them all meanwhile.
+        for (int listing = 0; listing < Repository.LISTINGS && all.isEmpty(); listing++) {
+            all.addAll(verify(repository.names()));
+        }
         all.addAll(repository.describeUnreadable());
         return all;
     }

@@ -390,6 +390,21 @@ class RepositoryTest {
         assertRestores(read);
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void backupThatARetentionReplacesDuringAListing_isFollowedByItsSuccessor(boolean verify)
+            throws IOException {
+        backUpAnew();
+        try (Repository repository = open()) {
+            String successor = backUpAnew();
+            prune(open(), 1);
+
+            assertThat(verify ? new Verifier(repository).verifyAll() : repository.list())
+                    .extracting(BackupInfo::name)
+                    .containsExactly(successor);
+        }
+    }
+
     @Test
     void incompleteListing_deletesNothing_andFailsTheVerification() throws IOException {
         String old = backUp(open()).name();
