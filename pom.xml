@@ -211,6 +211,14 @@
       </dependencies>
     </profile>
     <profile>
+      <!-- Lets scripts/build.sh find the class path of the next profile's checks. -->
+      <id>checks</id>
+      <dependencies>
+        <dependency><groupId>com.google.errorprone</groupId><artifactId>error_prone_core</artifactId><version>${errorprone.version}</version></dependency>
+        <dependency><groupId>com.uber.nullaway</groupId><artifactId>nullaway</artifactId><version>${nullaway.version}</version></dependency>
+      </dependencies>
+    </profile>
+    <profile>
       <!-- The checks of './dev check'. Other builds have none of them: they more than double the time, and a newer
            javac can break them. -->
       <id>strict</id>

@@ -47,10 +47,25 @@ progress() {
     done >target/build.log
 }
 
+# javac would load and warm up Error Prone again for each module, unless Maven's JVM has it on its own
+# class path. Only this variable overrides the class path that Maven's script sets.
+preload_checks() {
+    for launcher in "$(dirname "$(readlink -f "$QUEZTL_MVN")")"/../boot/plexus-classworlds*.jar; do
+        case $launcher$HOME in *' '*) return ;; esac
+        if [ -f "$launcher" ] && MAVEN_OPTS=-XX:TieredStopAtLevel=1 ./mvnw -B -q -N -Pchecks \
+            dependency:build-classpath -DincludeScope=runtime -Dmdep.outputFile=target/checks.classpath; then
+            _JAVA_OPTIONS="${_JAVA_OPTIONS:-} -Djava.class.path=$launcher:$(cat target/checks.classpath)"
+            export _JAVA_OPTIONS
+        fi
+        return
+    done
+}
+
 compile() {
     rm -f target/build.failed
     # shellcheck disable=SC2086
     {
+        [ -z "$stale" ] || preload_checks 2>&1 9>&-
         MAVEN_OPTS="${MAVEN_OPTS:--XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xms512m}" \
             ./mvnw -B -ntp -Dstyle.color=never --threads 1C -Dqueztl.stale package $modules $tests "$@" 2>&1 9>&- ||
             touch target/build.failed
