@@ -54,6 +54,13 @@ public final class QueztlProgram {
                     compiledEarly("CounterMode::crypt"),
                     compiledEarly("GaloisCounterMode::implGCMCrypt"));
 
+    /** The script adds these for a command that runs no guest itself. */
+    private static final List<String> CLIENT_OPTIONS =
+            List.of(
+                    "-XX:Tier3InvocationThreshold=2000",
+                    "-XX:Tier3MinInvocationThreshold=1000",
+                    "-XX:Tier3CompileThreshold=15000");
+
     private static final List<String> LINK_HEAP = List.of("-Xms16m", "-Xmn8m");
 
     /** Prefixes of the options that are for this process alone. */
@@ -201,6 +208,7 @@ public final class QueztlProgram {
                             : given;
             if (NOT_INHERITED.stream().noneMatch(argument::startsWith)
                     && !SERVICE_OPTIONS.contains(argument)
+                    && !CLIENT_OPTIONS.contains(argument)
                     && !LINK_HEAP.contains(argument)) {
                 command.add(withoutDaemon(argument));
             }
