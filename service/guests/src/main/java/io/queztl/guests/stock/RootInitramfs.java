@@ -11,7 +11,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -78,15 +77,13 @@ public final class RootInitramfs {
             throws IOException {
         try (CpioWriter cpio =
                 new CpioWriter(new BufferedOutputStream(Files.newOutputStream(target), 1 << 16))) {
-            for (String folder :
-                    new String[] {
-                        "dev", "proc", "sys", "bin", "root", HOME + "m", HOME + "later"
-                    }) {
+            for (String folder : new String[] {"dev", "proc", "sys", "bin", "root", HOME + "m"}) {
                 cpio.directory(folder, 0755);
             }
             cpio.characterDevice("dev/console", 0600, 5, 1);
             cpio.file("init", 0755, StockInitramfs.resource("root-init"));
             cpio.file(HOME + "start", 0755, StockInitramfs.resource("root-start"));
+            cpio.file(HOME + "await-devices", 0644, StockInitramfs.resource("await-devices"));
             cpio.file(HOME + "shares", 0644, StockInitramfs.resource("shares"));
             cpio.file(HOME + "dhcp", 0755, StockInitramfs.resource("root-dhcp"));
             cpio.file(HOME + "names", 0644, StockInitramfs.resource("root-names"));
@@ -102,22 +99,9 @@ public final class RootInitramfs {
             if (privileged) {
                 EngineModules.write(guest.modules(), cpio, HOME + "modules");
             }
-            List<Path> all = StockModules.files(guest.modules(), modules);
-            Set<Path> first =
-                    runSettings == null
-                            ? Set.copyOf(
-                                    StockModules.files(
-                                            guest.modules(), List.of(StockModules.CONSOLE)))
-                            : Set.copyOf(all);
             int number = 0;
-            for (Path module : all) {
-                String name =
-                        "%s%s/%02d-%s"
-                                .formatted(
-                                        HOME,
-                                        first.contains(module) ? "m" : "later",
-                                        number++,
-                                        module.getFileName());
+            for (Path module : StockModules.files(guest.modules(), modules)) {
+                String name = "%sm/%02d-%s".formatted(HOME, number++, module.getFileName());
                 cpio.file(name, 0644, Files.readAllBytes(module));
             }
         }

@@ -11,6 +11,7 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -21,6 +22,9 @@ import org.jspecify.annotations.Nullable;
  * line.
  */
 public final class StockInitramfs {
+    /** The settings of a guest that receives {@link #runSettings} from its agent. */
+    public static final Map<String, String> BARE = Map.of("BARE", "1");
+
     private StockInitramfs() {}
 
     /**
@@ -57,6 +61,7 @@ public final class StockInitramfs {
                     "etc/queztl/environment",
                     0644,
                     ByteText.bytes(environment(settings, terminal, verbose)));
+            cpio.file("etc/queztl/await-devices", 0644, resource("await-devices"));
             cpio.file("etc/queztl/shares", 0644, resource("shares"));
             cpio.file("etc/queztl/udhcpc", 0755, resource("udhcpc"));
             cpio.file("etc/queztl/orders", 0644, resource("orders"));
@@ -81,6 +86,17 @@ public final class StockInitramfs {
                         Files.readAllBytes(modules.get(i)));
             }
         }
+    }
+
+    /** Returns what a {@link #BARE} guest lacks; the parameters are those of {@link #write}. */
+    public static byte[] runSettings(
+            Map<String, String> settings,
+            @Nullable String command,
+            Terminal.@Nullable Size terminal) {
+        Map<String, String> all = new HashMap<>(settings);
+        all.put("WAITS", "");
+        all.put("SCRIPT", command == null ? "" : command + "\n");
+        return ByteText.bytes(environment(all, terminal, false));
     }
 
     /** Returns the settings of a run as shell variables, one per line. */

@@ -170,6 +170,11 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
         link.markRestored();
     }
 
+    /** Sends the time and fresh entropy before the first program: the guest may be restored. */
+    public void refreshFirst() {
+        link.markRestored();
+    }
+
     /** Admits clients, now that the guest is set up. */
     public void admitClients() {
         blocked = false;

@@ -24,6 +24,7 @@ import io.queztl.vmm.config.GpuConfig;
 import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
+import java.io.PrintStream;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Consumer;
@@ -191,7 +192,7 @@ public final class BootFiles implements AutoCloseable {
         return guest.withDisks(configWithoutFiles(), files.rootDisk(guest.image(), saved));
     }
 
-    /** The settings to send to a pre-booted guest that has a disk; null for other guests. */
+    /** The settings to send to a pre-booted guest that has devices; null for other guests. */
     public byte @Nullable [] settings() {
         return settings;
     }
@@ -256,20 +257,32 @@ public final class BootFiles implements AutoCloseable {
                 config = config.withKernel(guest.bootFile());
             }
             if (stockInitrd) {
-                Path file = files.folder().resolve("initrd");
-                StockInitramfs.write(
-                        file,
-                        guest.busybox(),
-                        devices.prebooted() ? null : exec,
-                        StockModules.files(
-                                guest.modules(), devices.modules(guest, stdio.io().err())),
-                        devices.settings(),
-                        devices.prebooted() ? null : stdio.terminal(spec),
-                        linux.verbose());
-                config = config.withInitrd(file);
+                config = config.withInitrd(stockInitramfs(guest, exec, linux.verbose()));
             }
         }
         return complete(config, null);
+    }
+
+    private Path stockInitramfs(StockGuest guest, @Nullable String exec, boolean verbose)
+            throws IOException {
+        boolean waits = devices.prebooted();
+        boolean bare = waits && Preboot.isBare(spec);
+        PrintStream err = stdio.io().err();
+        if (bare) {
+            settings = StockInitramfs.runSettings(devices.settings(), exec, stdio.terminal(spec));
+        }
+        Path file = files.folder().resolve("initrd");
+        StockInitramfs.write(
+                file,
+                guest.busybox(),
+                waits ? null : exec,
+                StockModules.files(
+                        guest.modules(),
+                        bare ? devices.bareModules(guest, err) : devices.modules(guest, err)),
+                bare ? StockInitramfs.BARE : devices.settings(),
+                waits ? null : stdio.terminal(spec),
+                verbose);
+        return file;
     }
 
     /**

@@ -58,6 +58,15 @@ public record GuestDevices(
         boolean piped,
         boolean prebooted,
         boolean generic) {
+    private static final List<List<String>> COMMON_DRIVERS =
+            List.of(
+                    StockModules.CONSOLE,
+                    StockModules.DISK,
+                    StockModules.ENTROPY,
+                    StockModules.NETWORK,
+                    StockModules.VIRTIO_FS,
+                    StockModules.BALLOON);
+
     /** Returns the devices of a VM. Pipes need the agent port even if nothing else does. */
     public static GuestDevices of(Home home, VmSpec spec, boolean piped) {
         List<DeviceConfig> all = new ArrayList<>();
@@ -93,8 +102,9 @@ public record GuestDevices(
                                     ? spec.mostMemory() - spec.memoryBytes()
                                     : 0));
         }
-        // A pre-booted stock guest receives its command through the agent, too.
-        boolean carried = piped || prebooted && spec.guest() instanceof Guest.Stock;
+        // The stock guest without devices receives its command through the agent, too.
+        boolean carried =
+                piped || prebooted && spec.guest() instanceof Guest.Stock && !Preboot.isBare(spec);
         // On a terminal too, an image needs the agent for the file events of its shares.
         agent |=
                 prebooted
@@ -225,6 +235,16 @@ public record GuestDevices(
         }
         // Last, so that the VirtIO interfaces keep their names.
         names.addAll(AssignedDrivers.of(all, kernel, warnings));
+        return names;
+    }
+
+    /**
+     * Returns the drivers of a {@link Preboot#isBare bare} guest, which must serve other VMs too.
+     */
+    List<List<String>> bareModules(StockGuest kernel, PrintStream warnings) throws IOException {
+        List<List<String>> names = new ArrayList<>(COMMON_DRIVERS);
+        names.removeIf(driver -> !StockModules.has(kernel.modules(), driver));
+        names.addAll(modules(kernel, warnings));
         return names;
     }
 

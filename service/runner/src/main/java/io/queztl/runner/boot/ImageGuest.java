@@ -127,7 +127,11 @@ public final class ImageGuest {
         }
         Account account = account(pulled, disk);
         Path initrd = files.folder().resolve("initrd");
-        List<List<String>> modules = new ArrayList<>(devices.modules(guest, stdio.io().err()));
+        List<List<String>> modules =
+                new ArrayList<>(
+                        devices.prebooted()
+                                ? devices.bareModules(guest, stdio.io().err())
+                                : devices.modules(guest, stdio.io().err()));
         modules.add(StockModules.DISK);
         modules.add(StockModules.ENTROPY);
         boolean carried = devices.piped() && spec.tty();

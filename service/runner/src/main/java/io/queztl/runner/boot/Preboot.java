@@ -29,7 +29,7 @@ public final class Preboot {
                 && switch (spec.guest()) {
                     case Guest.Stock stock ->
                             !stock.linux().verbose()
-                                    && spec.devices().isEmpty()
+                                    && probesLater(spec)
                                     && (stock.exec() == null || fitsArgument(stock.exec()));
                     case Guest.Image image ->
                             !image.linux().verbose() && !image.init() && probesLater(spec);
@@ -40,6 +40,15 @@ public final class Preboot {
                                     && probesLater(spec);
                     default -> false;
                 };
+    }
+
+    /**
+     * Whether a pre-booted guest is cached before it has seen any device, so that one cache entry
+     * serves VMs with any devices. The stock guest without devices is cached later.
+     */
+    public static boolean isBare(VmSpec spec) {
+        return spec.guest() instanceof Guest.Image
+                || spec.guest() instanceof Guest.Stock && !spec.devices().isEmpty();
     }
 
     /** Whether the machine has no option that rules out a cached guest of any kind. */

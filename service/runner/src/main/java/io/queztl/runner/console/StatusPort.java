@@ -13,11 +13,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The host's end of the guest's second serial port. Queztl's own init reports there, one line each:
- * that it listens to the {@link InitChannel} ({@code hears}), that the command is about to start
- * ({@code ready}), an out-of-memory kill ({@code oom}), the lines of {@link GuestEndpoints}, and
- * the command's exit status ({@code status=N}). For a detached VM, the agent adds whether the
- * command could be executed: {@code started}, or {@code failed=N REASON}. The command's output goes
- * to the first port, so it cannot be mistaken for a status.
+ * that it waits for its devices ({@code waits}), that it listens to the {@link InitChannel} ({@code
+ * hears}), that the command is about to start ({@code ready}), an out-of-memory kill ({@code oom}),
+ * the lines of {@link GuestEndpoints}, and the command's exit status ({@code status=N}). For a
+ * detached VM, the agent adds whether the command could be executed: {@code started}, or {@code
+ * failed=N REASON}. The command's output goes to the first port, so it cannot be mistaken for a
+ * status.
  */
 public final class StatusPort extends OutputStream implements Snapshottable<StatusPortState> {
     private static final Pattern STATUS = Pattern.compile("status=([0-9]{1,3})(?![0-9])");
@@ -34,6 +35,7 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
     private final Event ended = new Event("status=");
     private final Event started = new Event("started");
     private final Event asking = new Event("asks");
+    private final Event waiting = new Event("waits");
     private final Queue<CompletableFuture<Boolean>> configuring = new ArrayDeque<>();
     private @Nullable String failure;
     private OptionalInt status = OptionalInt.empty();
@@ -79,6 +81,7 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
                 line.append((char) (bytes[i] & 0xff));
             }
         }
+        Runnable early = waiting.due();
         Runnable first = listening.due();
         Runnable second = ready.due();
         Runnable question = asking.due();
@@ -89,6 +92,7 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
         newKill = false;
         Runnable last = ended.due();
         return () -> {
+            early.run();
             first.run();
             second.run();
             question.run();
@@ -110,6 +114,7 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
         ready.seen |= text.contains(ready.text);
         listening.seen |= text.contains(listening.text);
         prepared.seen |= text.contains(prepared.text);
+        waiting.seen |= text.strip().equals(waiting.text);
         asking.seen |= text.strip().equals(asking.text);
         if (text.startsWith("configured")
                 && configuring.poll() instanceof CompletableFuture<Boolean> next) {
@@ -121,6 +126,21 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
             status = OptionalInt.of(Integer.parseInt(m.group(1)) & 0xff);
             ended.seen = true;
         }
+    }
+
+    /** Whether the guest's init has found no devices, and waits for a line that announces them. */
+    public synchronized boolean isWaiting() {
+        return waiting.seen;
+    }
+
+    /** For a guest that was saved while it was waiting. */
+    public synchronized void markWaiting() {
+        waiting.seen = true;
+    }
+
+    /** Runs {@code action} once the guest {@link #isWaiting}: now, or on the port's thread. */
+    public void whenWaiting(Runnable action) {
+        when(waiting, action);
     }
 
     /** Whether the guest's init listens to the {@link InitChannel}. */

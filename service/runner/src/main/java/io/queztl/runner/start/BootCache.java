@@ -24,6 +24,7 @@ import io.queztl.store.snapshot.WarmStore;
 import io.queztl.vmm.builder.VirtualMachine;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.ShareConfig;
+import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
@@ -40,8 +41,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The cache entry for one kind of pre-booted guest. There are three kinds of entry: a guest that
- * has not looked at its disk yet, which serves all images, a distribution near the end of its first
- * boot, and the guest of one image at its entrypoint. A failure of the cache never fails a run.
+ * has not looked at its devices yet, which serves all images, a distribution near the end of its
+ * first boot, and the guest of one image at its entrypoint. A failure of the cache never fails a
+ * run.
  */
 public final class BootCache {
     private final Home home;
@@ -104,6 +106,31 @@ public final class BootCache {
         return linux != null && !linux.cold() && Preboot.supports(home, spec);
     }
 
+    /** Whether the guest is saved without devices; see {@link Preboot#isBare}. */
+    boolean isBare() {
+        return image == null && Preboot.isBare(spec);
+    }
+
+    /**
+     * Whether this is the entry for the VM's machine. The key does not tell that a kernel without
+     * virtio-fs has fallen back to 9P.
+     */
+    boolean fits(VmConfig config) {
+        return !isBare()
+                || usesNineP(config.devices())
+                        == usesNineP(GuestDevices.of(home, spec, false).all());
+    }
+
+    private static boolean usesNineP(List<DeviceConfig> devices) {
+        for (DeviceConfig device : devices) {
+            if (device instanceof ShareConfig share
+                    && share.protocol() == ShareConfig.Protocol.NINEP) {
+                return true;
+            }
+        }
+        return false;
+    }
+
     /**
      * Returns the {@link #key}, and keeps it: a confined process cannot read what it is made from.
      */
@@ -133,13 +160,17 @@ public final class BootCache {
         if (files == null) {
             return null;
         }
-        // Only the kinds count: the guest probes the devices later. The agent port is always there.
         List<String> kinds = new ArrayList<>();
-        for (DeviceConfig device : devices.all()) {
-            kinds.add(
-                    device instanceof ShareConfig share
-                            ? share.protocol() + " " + share.tag()
-                            : device.getClass().getSimpleName());
+        if (isBare()) {
+            kinds.add(usesNineP(devices.all()) ? "any devices and 9P" : "any devices");
+        } else {
+            // Only the kinds count: the guest probes the devices later.
+            for (DeviceConfig device : devices.all()) {
+                kinds.add(
+                        device instanceof ShareConfig share
+                                ? share.protocol() + " " + share.tag()
+                                : device.getClass().getSimpleName());
+            }
         }
         if (ProcessSettings.of(spec.guest()).privileged()) {
             kinds.add("privileged");

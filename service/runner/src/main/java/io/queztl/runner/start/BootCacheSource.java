@@ -15,6 +15,12 @@ public final class BootCacheSource implements VmSource {
         }
         VmFactory factory = context.factory();
         BootCache cache = factory.bootCache();
+        if (cache != null && cache.isBare()) {
+            VmConfig config = factory.bootConfig();
+            context.prepared(config);
+            context.reserveName();
+            return factory.restore(config, cache);
+        }
         SavedMachine saved = cache == null ? null : cache.find();
         if (cache == null || saved == null) {
             return null;

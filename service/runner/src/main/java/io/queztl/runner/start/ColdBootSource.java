@@ -18,9 +18,8 @@ public final class ColdBootSource implements VmSource {
         }
         context.prepared(config);
         context.reserveName();
-        BuiltVm built = factory.build(config, null);
         return Preboot.supports(context.home(), context.spec())
-                ? built.awaiting(config, new GuestHandoff(factory.files().settings(), null, cache))
-                : built;
+                ? factory.boot(config, cache)
+                : factory.build(config, null);
     }
 }

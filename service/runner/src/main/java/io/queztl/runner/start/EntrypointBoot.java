@@ -93,15 +93,10 @@ public final class EntrypointBoot {
     BuiltVm boot(int warmUps, boolean mounts) throws IOException, InterruptedException {
         try (VmFactory factory = newFactory()) {
             BootCache cache = factory.bootCache();
-            SavedMachine saved = cache == null ? null : cache.find();
             VmConfig config = factory.files().configUpToEntrypoint(mounts);
-            BuiltVm restored =
-                    cache == null || saved == null ? null : factory.restore(config, saved, cache);
-            BuiltVm built = restored != null ? restored : factory.build(config, null);
-            GuestHandoff handoff =
-                    new GuestHandoff(
-                            factory.files().settings(), null, restored != null ? null : cache);
-            runToEntrypoint(built.awaiting(config, handoff), warmUps);
+            BuiltVm restored = cache == null ? null : factory.restore(config, cache);
+            BuiltVm built = restored != null ? restored : factory.boot(config, cache);
+            runToEntrypoint(built, warmUps);
             return built.in(BuiltVm.Phase.PAUSED, null);
         }
     }

@@ -136,6 +136,7 @@ public final class KvmTrial {
 
     private static boolean hasInit(BuiltVm built) {
         return built.status().isListening()
+                || built.status().isWaiting()
                 || built.agent() instanceof GuestAgent agent && agent.hasConnected();
     }
 }

@@ -18,15 +18,16 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A guest whose boot is the same for every run: its init starts the agent without a program, and
  * then waits for a {@link GuestHandoff}. That moment can be saved in the {@link BootCache}.
  *
- * <p>The stock guest receives its command. An image's guest, or Debian, receives the settings for
- * its scripts before it has looked at its disk, networks and shares, so one cached guest serves all
- * images. A guest that is waiting at its entrypoint receives the image's command.
+ * <p>The stock guest without devices receives its command. With devices it receives the settings
+ * for its scripts, as an image's guest and Debian do, before it has looked at its disks, networks
+ * and shares. A guest that is waiting at its entrypoint receives the image's command.
  *
  * <p>If nothing that the guest writes outlives the VM, the VM is switched off as soon as the
  * command's exit status is known.
@@ -64,6 +65,7 @@ public final class PrebootedGuest {
 
     private final @Nullable BootCache saveTo;
     private final boolean disposable;
+    private final boolean stock;
     private final boolean distro;
     private final boolean detached;
     private final CompletableFuture<Void> handedOff = new CompletableFuture<>();
@@ -98,6 +100,7 @@ public final class PrebootedGuest {
         saveTo = handoff.saveTo();
         detached = stdio.detached() && handoff.entrypoint() != null;
         disposable = !persistent && leavesNothing(spec);
+        stock = spec.guest() instanceof Guest.Stock;
         distro = spec.guest() instanceof Guest.Distro;
         if (distro) {
             agent.expectLongBoot();
@@ -159,7 +162,7 @@ public final class PrebootedGuest {
      * cached.
      */
     public boolean holdsInput() {
-        return settings == null || distro && saveTo != null;
+        return settings == null || stock || distro && saveTo != null;
     }
 
     /** Completes when the handoff has been sent. */
@@ -210,21 +213,33 @@ public final class PrebootedGuest {
      */
     private boolean awaitCacheable() throws InterruptedException {
         built.vm().prepareSaving();
-        if (settings != null) {
+        if (built.vm().isBare()) {
+            await(built.status()::whenWaiting);
+        } else if (settings != null) {
             agent.awaitEarly();
         } else {
             agent.awaitFirst();
             // The rest of init must have reached its idle state, too.
-            CountDownLatch listening = new CountDownLatch(1);
-            built.status().whenListening(listening::countDown);
-            listening.await();
+            await(built.status()::whenListening);
         }
         built.vm().flush();
         return distro || !built.console().isUsed();
     }
 
+    /** Waits for a report of the guest. */
+    private static void await(Consumer<Runnable> report) throws InterruptedException {
+        CountDownLatch seen = new CountDownLatch(1);
+        report.accept(seen::countDown);
+        seen.await();
+    }
+
     private void send() {
         try {
+            if (built.vm().isBare()) {
+                built.vm().revealDevices();
+                built.vm().second().receive(new byte[] {'\n'});
+                agent.refreshFirst();
+            }
             if (settings != null) {
                 agent.startEarly(program, settings);
             } else {

@@ -111,6 +111,30 @@ public final class VmFactory implements AutoCloseable {
     }
 
     /**
+     * Builds the machine of a pre-booted guest that boots.
+     *
+     * @param saveTo where the guest is to be cached; null for nowhere
+     */
+    BuiltVm boot(VmConfig config, @Nullable BootCache saveTo) {
+        BootCache cache = saveTo != null && saveTo.fits(config) ? saveTo : null;
+        return assemble(config, each -> cache != null && cache.isBare() ? each.bare() : each)
+                .awaiting(config, new GuestHandoff(files().settings(), null, cache));
+    }
+
+    /**
+     * Restores a pre-booted guest, if the boot cache has it.
+     *
+     * @param config with the files of a boot, whose fetching may change the cache's key
+     */
+    @Nullable BuiltVm restore(VmConfig config, BootCache cache) {
+        SavedMachine saved = cache.fits(config) ? cache.find() : null;
+        BuiltVm built = saved == null ? null : restore(config, saved, cache);
+        return built == null
+                ? null
+                : built.awaiting(config, new GuestHandoff(files().settings(), null, null));
+    }
+
+    /**
      * Builds an empty machine for a migration to fill.
      *
      * @param prepare makes the builder that of a migration's target
@@ -179,7 +203,10 @@ public final class VmFactory implements AutoCloseable {
     private @Nullable BuiltVm tryRestore(VmConfig config, SavedMachine saved, BootCache cache) {
         BuiltVm built = null;
         try {
-            built = build(config, saved);
+            built = assemble(config, each -> (cache.isBare() ? each.bare() : each).from(saved));
+            if (cache.isBare()) {
+                built.status().markWaiting();
+            }
             boolean complete = !spec.restarts() || built.vm().restarts();
             built.vm().restore();
             if (complete && cache.isIntact()) {

@@ -110,6 +110,39 @@ class WarmStartTest {
     }
 
     @Test
+    void guestsWithOtherDevices_shareOneEntry_andEachSeesItsOwn() throws Exception {
+        String restart = "--on-reboot=restart";
+        String look = LOG + "; cat /proc/sys/kernel/random/uuid; date +%s; ";
+        List<String> first = run(restart, "--net=user", "--exec", look).lines().toList();
+
+        Path shared = Files.createDirectory(folder.resolve("shared"));
+        Files.writeString(shared.resolve("file"), "shared\n");
+        String small = Files.write(folder.resolve("small"), new byte[4096]) + ",format=raw";
+        String large = Files.write(folder.resolve("large"), new byte[8192]) + ",format=raw";
+        // After the reboot, the guest finds its devices as any other does.
+        String twice =
+                "cat /sys/block/vd?/size /mnt/s/file; ls /sys/class/net; [ ! -e /mnt/s/again ] || exit 0;"
+                        + " touch /mnt/s/again; sync; echo b >/proc/sysrq-trigger; sleep 100";
+        long before = Instant.now().getEpochSecond();
+        List<String> second =
+                run(
+                                restart,
+                                "--disk=" + large,
+                                "--share=" + shared + ":s:rw",
+                                "--disk=" + small,
+                                "--exec",
+                                look + twice)
+                        .lines()
+                        .toList();
+        assertThat(kept()).hasSize(1);
+        assertThat(second.getFirst()).isEqualTo(first.getFirst());
+        assertThat(second.get(1)).isNotEqualTo(first.get(1));
+        assertThat(Long.parseLong(second.get(2))).isGreaterThanOrEqualTo(before - 1);
+        assertThat(second.subList(3, 7)).containsExactly("16", "8", "shared", "lo");
+        assertThat(second).endsWith("16", "8", "shared", "lo");
+    }
+
+    @Test
     @LongTest
     void command_findsWhatItFindsAfterABoot() throws Exception {
         String look =

@@ -70,6 +70,7 @@ public final class PciHostBridge implements Snapshottable<PciHostBridgeState> {
     private final PciDevice isa;
     private final @Nullable FirmwareSetup setup;
     private volatile int address;
+    private volatile boolean hidden;
 
     /**
      * @param mmio where devices' memory appears
@@ -244,13 +245,23 @@ public final class PciHostBridge implements Snapshottable<PciHostBridgeState> {
         }
     }
 
-    private long readConfig(int function, int offset, int size) {
+    /** While the devices are hidden, a scan of the bus finds only the chipset. */
+    public void hideDevices(boolean hide) {
+        hidden = hide;
+    }
+
+    private @Nullable PciDevice visible(int function) {
         PciDevice d = functions.get(function);
+        return hidden && d != host && d != isa ? null : d;
+    }
+
+    private long readConfig(int function, int offset, int size) {
+        PciDevice d = visible(function);
         return d == null ? -1 : d.readConfig(offset, size);
     }
 
     private void writeConfig(int function, int offset, int size, long value) {
-        PciDevice d = functions.get(function);
+        PciDevice d = visible(function);
         if (d != null && d.writeConfig(offset, size, value)) {
             retryAll();
         }

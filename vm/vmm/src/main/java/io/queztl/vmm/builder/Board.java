@@ -29,8 +29,10 @@ import io.queztl.vmm.layout.Layout;
 import io.queztl.vmm.snapshot.MachineState;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.SequencedMap;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BooleanSupplier;
@@ -111,6 +113,9 @@ final class Board {
 
     /** Null unless the machine is the target of a migration; set before devices are added. */
     @Nullable IncomingMachine incoming;
+
+    /** The parts of the devices that the guest cannot see yet; see {@link MachineBuilder#bare}. */
+    volatile Set<String> hiddenParts = Set.of();
 
     /** The GPU's service; null without a GPU. Set before devices are added. */
     @Nullable ComputeService compute;
@@ -233,7 +238,17 @@ final class Board {
     void restore(MachineState state) {
         devices.forEach(device -> device.pause(0));
         clock.standAt(state.nanos());
-        parts.restore(state.parts());
+        parts.restore(hiddenParts.isEmpty() ? state.parts() : parts.completed(state.parts()));
+    }
+
+    /** Returns a state that lacks some parts. */
+    static MachineState without(Set<String> hidden, MachineState state) {
+        if (hidden.isEmpty()) {
+            return state;
+        }
+        SequencedMap<String, Record> visible = new LinkedHashMap<>(state.parts());
+        visible.keySet().removeAll(hidden);
+        return new MachineState(state.nanos(), visible);
     }
 
     /** Brings the machine back to a state of its own, whose memory is there already. */

@@ -31,7 +31,9 @@ import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Path;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -52,6 +54,7 @@ public final class MachineBuilder {
     private @Nullable Function<GpuConfig, ComputeService> gpus;
     private @Nullable IncomingMachine incoming;
     private @Nullable List<PciSlot> givenSlots;
+    private boolean bare;
 
     /** Builds what {@code config} says, its CPUs made by {@code accelerator}. */
     public MachineBuilder(VmConfig config, Accelerator accelerator) {
@@ -117,6 +120,16 @@ public final class MachineBuilder {
      */
     public MachineBuilder from(SavedMachine machine) {
         saved = machine;
+        return this;
+    }
+
+    /**
+     * Hides the PCI devices from the guest until {@link VirtualMachine#revealDevices}. A machine
+     * that is saved before that has no state for them, and can be restored into a bare machine with
+     * any other devices.
+     */
+    public MachineBuilder bare() {
+        bare = true;
         return this;
     }
 
@@ -278,9 +291,16 @@ public final class MachineBuilder {
                         : firmware.bridge(board, reset);
         board.ports.add(Layout.PCI_CONFIG_PORT, PciHostBridge.PORTS, bridge.ports());
         PciSlots slots = new PciSlots(board, bridge, givenSlots);
+        List<String> chipset = board.parts.names();
         StandardDevices.add(board.memory, slots);
         OptionalDevices devices = new OptionalDevices(board, slots, console);
-        devices.add(saved);
+        devices.add(bare ? null : saved);
+        if (bare) {
+            Set<String> parts = new HashSet<>(board.parts.names());
+            chipset.forEach(parts::remove);
+            board.hiddenParts = parts;
+            slots.hideAll(true);
+        }
         if (firmware == null) {
             board.mmio.add(Layout.ECAM, PciHostBridge.ECAM_WINDOW, bridge.ecam());
             slots.assignAddresses();

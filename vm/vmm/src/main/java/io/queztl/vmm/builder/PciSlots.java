@@ -174,6 +174,11 @@ final class PciSlots implements StandardDevices.Slots {
         bridge.add(slot(device), 0, occupant(device).function.pci());
     }
 
+    /** Hides all devices from the guest, or shows them again. */
+    void hideAll(boolean hide) {
+        bridge.hideDevices(hide);
+    }
+
     /** Takes a device out of the paused machine, and returns what closes it. */
     Closer remove(VirtioDevice device) {
         Occupant gone = occupant(device);

@@ -12,6 +12,7 @@ import io.queztl.vmm.snapshot.SavedMachine;
 import io.queztl.vmm.snapshot.SavedPowerOn;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
+import java.util.Set;
 
 /**
  * A machine as it is when it is switched on, with what boots it in memory: a reset brings it back
@@ -52,7 +53,8 @@ final class PowerOn implements AutoCloseable {
         MachineState state = saved.state(board.parts.types());
         // What makes no sense shows now, not when the guest resets the machine.
         board.restore(state);
-        return new PowerOn(state, saved.memory(ram.bytes()));
+        MachineState whole = new MachineState(state.nanos(), board.parts.completed(state.parts()));
+        return new PowerOn(whole, saved.memory(ram.bytes()));
     }
 
     MachineState state() {
@@ -70,8 +72,8 @@ final class PowerOn implements AutoCloseable {
     }
 
     /** Adds it to a machine that is being saved. */
-    void save(SavedMachine.Draft draft) throws IOException {
-        draft.powerOn(state, memory);
+    void save(SavedMachine.Draft draft, Set<String> without) throws IOException {
+        draft.powerOn(Board.without(without, state), memory);
     }
 
     /** Restores the board to its power-on state; it must be paused. */

@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
@@ -149,6 +150,8 @@ final class Saver {
             // Warm up, so that this code does not run for the first time while the machine is
             // paused.
             prepare();
+            // The devices may be revealed as soon as the state is taken.
+            Set<String> hidden = board.hiddenParts;
             Distribution nodes = board.accelerated.distribution();
             Taken taken =
                     nodes == null
@@ -156,10 +159,10 @@ final class Saver {
                             : save(nodes, draft, disks, whenTaken);
             PowerOn first = machine.powerOn();
             if (first != null) {
-                first.save(draft);
+                first.save(draft, hidden);
             }
             disks.await();
-            draft.complete(taken.state());
+            draft.complete(Board.without(hidden, taken.state()));
             if (inRow) {
                 disks.keep();
             }

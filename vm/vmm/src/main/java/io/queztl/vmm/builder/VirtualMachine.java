@@ -23,6 +23,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
@@ -274,6 +275,17 @@ public final class VirtualMachine implements AutoCloseable {
     /** Whether the machine has been started. */
     boolean started() {
         return !holds.by(Holder.BUILDER);
+    }
+
+    /** Whether the guest cannot see the PCI devices yet; see {@link MachineBuilder#bare}. */
+    public boolean isBare() {
+        return !board.hiddenParts.isEmpty();
+    }
+
+    /** Lets the guest of a started bare machine find the devices, when it scans the bus. */
+    public void revealDevices() {
+        board.hiddenParts = Set.of();
+        slots.hideAll(false);
     }
 
     /** Attaches and detaches disks and network interfaces. */
