@@ -3,18 +3,16 @@ package io.queztl.e2e.daemon;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertLinesMatch;
 
-import com.sun.net.httpserver.HttpServer;
 import io.queztl.VmHost;
 import io.queztl.api.Node;
 import io.queztl.api.VmInfo;
 import io.queztl.api.control.Operation;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.Home;
-import io.queztl.e2e.support.ExampleImages;
 import io.queztl.e2e.support.OwnFoldersFixture;
+import io.queztl.e2e.support.SharedImage;
 import io.queztl.node.LocalNode;
 import java.io.OutputStream;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -97,8 +95,7 @@ class FrontEndsTest extends OwnFoldersFixture {
     void lifeCycle_hasTheSameResults(String name) throws Exception {
         Map<String, String> environment = own.builder().environment();
         Node node = new LocalNode(new Home(Map.copyOf(environment)));
-        HttpServer registry = ExampleImages.serve(Path.of("/bin/busybox"));
-        String image = "127.0.0.1:%d/example:1".formatted(registry.getAddress().getPort());
+        String image = SharedImage.name();
         RunningDaemon daemon = RunningDaemon.start(own);
         try {
             own.done("pull", image);
@@ -121,8 +118,6 @@ class FrontEndsTest extends OwnFoldersFixture {
             }
         } finally {
             daemon.kill();
-            registry.stop(0);
-            own.run("rmi", "-f", image);
         }
     }
 

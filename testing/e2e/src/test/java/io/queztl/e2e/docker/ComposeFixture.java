@@ -6,9 +6,9 @@ import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.ProcessText;
 import io.queztl.base.process.QueztlProgram;
-import io.queztl.e2e.project.ExampleWorld;
 import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.OwnFolders;
+import io.queztl.e2e.support.SharedCache;
 import io.queztl.e2e.support.Tool;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
@@ -45,8 +45,9 @@ public abstract class ComposeFixture {
         DockerPlugins.install(folder);
         Path cache = folder.resolve("cache");
         for (String kernel : List.of("debian", "debian-generic")) {
-            ExampleWorld.share(CacheFolder.of(new Home(System.getenv())), kernel, cache);
+            SharedCache.folder(kernel, cache);
         }
+        SharedCache.warmStarts(cache);
         ProcessBuilder engine = new OwnFolders(folder).builder("docker");
         engine.environment().put("XDG_CACHE_HOME", cache.toString());
         host = Tool.result(engine).out().strip();

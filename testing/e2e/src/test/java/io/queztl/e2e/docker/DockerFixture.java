@@ -2,10 +2,9 @@ package io.queztl.e2e.docker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.sun.net.httpserver.HttpServer;
-import io.queztl.e2e.support.ExampleImages;
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.Queztl;
+import io.queztl.e2e.support.SharedImage;
 import io.queztl.e2e.support.Tool;
 import io.queztl.testkit.Prerequisites;
 import java.io.OutputStream;
@@ -26,22 +25,20 @@ public abstract class DockerFixture extends OwnFoldersFixture {
     private String client = "";
     public String image = "";
     public Process daemon;
-    private HttpServer registry;
 
     @BeforeEach
     void start() throws Exception {
         client = client();
-        registry = ExampleImages.serve(Path.of("/bin/busybox"));
-        image = "127.0.0.1:%d/example:1".formatted(registry.getAddress().getPort());
+        image = SharedImage.name();
         daemon = own.builder("daemon").redirectErrorStream(true).start();
         assertThat(daemon.inputReader().readLine()).contains("queztld");
-        done("pull", "-q", image);
+        if (!SharedImage.isStored()) {
+            done("pull", "-q", image);
+        }
     }
 
     @AfterEach
     void stop() throws Exception {
-        docker("", "rmi", "-f", image);
-        registry.stop(0);
         daemon.destroyForcibly().onExit().join();
     }
 

@@ -22,6 +22,7 @@ class DockerObjectsTest extends DockerFixture {
 
     @Test
     void objectsWithoutAGuest_areFilteredAndReported() throws Exception {
+        run("pull IMAGE");
         run("network create --attachable front");
         run("volume create data");
         run("create --name one --entrypoint /first IMAGE word");
@@ -60,7 +61,7 @@ class DockerObjectsTest extends DockerFixture {
         assertThat(events("network=front")).isEqualTo("create connect destroy");
         assertThat(events("volume=data")).isEqualTo("create destroy");
         assertThat(events("container=one")).isEqualTo("create commit commit destroy");
-        assertThat(events("type=image")).isEqualTo("pull untag delete untag delete load load");
+        assertThat(events("type=image")).matches("(pull ){1,2}untag delete untag delete load load");
     }
 
     @Test

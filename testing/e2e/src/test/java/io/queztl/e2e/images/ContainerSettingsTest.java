@@ -2,17 +2,15 @@ package io.queztl.e2e.images;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.sun.net.httpserver.HttpServer;
-import io.queztl.e2e.support.ExampleImages;
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.Queztl;
+import io.queztl.e2e.support.SharedImage;
 import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -21,20 +19,11 @@ class ContainerSettingsTest extends OwnFoldersFixture {
     private static final String LOOK =
             "echo $(ulimit -Sn) $(ulimit -Hn) $(id -G) $(grep -E 'CapEff|NoNewPrivs' /proc/self/status)";
 
-    private HttpServer registry;
     private String image = "";
 
     @BeforeEach
     void serve() throws Exception {
-        registry = ExampleImages.serve(Path.of("/bin/busybox"));
-        image = "127.0.0.1:%d/example:1".formatted(registry.getAddress().getPort());
-    }
-
-    @AfterEach
-    void removeImage() throws Exception {
-        own.stopAll();
-        queztl("image rm -f IMAGE");
-        registry.stop(0);
+        image = SharedImage.name();
     }
 
     private Queztl.Result queztl(String line, String... more) throws Exception {

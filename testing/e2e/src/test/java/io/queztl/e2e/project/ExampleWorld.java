@@ -8,6 +8,7 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.ShellText;
 import io.queztl.e2e.support.ExampleImages;
 import io.queztl.e2e.support.Queztl;
+import io.queztl.e2e.support.SharedCache;
 import io.queztl.e2e.support.SuiteGuest;
 import io.queztl.e2e.support.Tool;
 import io.queztl.guests.stock.StockGuest;
@@ -17,11 +18,9 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
 
 /**
  * What the examples of the documentation find: a folder with the files that they name, a home with
@@ -101,8 +100,9 @@ public final class ExampleWorld {
         StockGuest guest = StockGuest.obtain(cache, line2 -> {});
         Files.copy(guest.kernel(), folder.resolve("vmlinuz"));
         initrd(guest.busybox(), folder.resolve("initrd.img"));
-        share(cache, "debian", folder.resolve("cache"));
-        share(cache, "debian-12", folder.resolve("cache"));
+        SharedCache.folder("debian", folder.resolve("cache"));
+        SharedCache.folder("debian-12", folder.resolve("cache"));
+        SharedCache.warmStarts(folder.resolve("cache"));
         ExampleImages.pull(folder.resolve("cache"), guest.busybox(), environment);
     }
 
@@ -115,31 +115,6 @@ public final class ExampleWorld {
                     0755,
                     "#!/busybox sh\necho booted by hand\nexec /busybox poweroff -f\n"
                             .getBytes(StandardCharsets.UTF_8));
-        }
-    }
-
-    /** The same files under another name, so that what is deleted here stays there. */
-    public static void share(CacheFolder cache, String name, Path cacheHome) throws IOException {
-        Path from = cache.folder(name);
-        Path to = cacheHome.resolve("queztl");
-        try (Stream<Path> files = Files.walk(from)) {
-            for (Path file : files.toList()) {
-                Path copy = to.resolve(name).resolve(from.relativize(file).toString());
-                if (Files.isDirectory(file)) {
-                    Files.createDirectories(copy);
-                } else {
-                    link(file, copy);
-                }
-            }
-        }
-    }
-
-    private static void link(Path file, Path copy) throws IOException {
-        try {
-            Files.createLink(copy, file);
-        } catch (IOException | UnsupportedOperationException e) {
-            // Another file system.
-            Files.copy(file, copy, StandardCopyOption.REPLACE_EXISTING);
         }
     }
 

@@ -2,18 +2,13 @@ package io.queztl.e2e.shares;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.sun.net.httpserver.HttpServer;
-import io.queztl.base.files.CacheFolder;
-import io.queztl.base.files.Home;
-import io.queztl.e2e.support.ExampleImages;
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.Queztl;
-import io.queztl.guests.stock.StockGuest;
+import io.queztl.e2e.support.SharedImage;
 import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -21,22 +16,11 @@ import org.junit.jupiter.api.Timeout;
 /** What an image's guest finds in volumes: filled as in Docker, and subpaths. */
 @Timeout(900)
 class VolumeFillTest extends OwnFoldersFixture {
-    private HttpServer registry;
     private String image = "";
 
     @BeforeEach
     void serveImage() throws Exception {
-        registry =
-                ExampleImages.serve(
-                        StockGuest.obtain(CacheFolder.of(new Home(System.getenv())), line -> {})
-                                .busybox());
-        image = "127.0.0.1:" + registry.getAddress().getPort() + "/filled:1";
-    }
-
-    @AfterEach
-    void removeImage() throws Exception {
-        registry.stop(0);
-        own.run("image", "rm", image);
+        image = SharedImage.name();
     }
 
     private Path volume(String name) throws Exception {

@@ -7,6 +7,7 @@ import io.queztl.base.files.Home;
 import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
+import io.queztl.e2e.support.SharedCache;
 import io.queztl.e2e.support.Tool;
 import io.queztl.guests.stock.AptSources;
 import java.io.OutputStream;
@@ -44,6 +45,7 @@ class StoredByOldVersionTest {
         Files.createSymbolicLink(
                 kernelLink, CacheFolder.of(new Home(System.getenv())).folder(kernel));
         List<String> launcher = new ArrayList<>(Queztl.command());
+        SharedCache.warmStarts(folder.resolve("cache"));
         launcher.add(1, "XDG_CACHE_HOME=" + folder.resolve("cache"));
         own = new OwnFolders(folder.resolve("data"), launcher);
     }
