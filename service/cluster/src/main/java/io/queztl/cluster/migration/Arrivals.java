@@ -70,7 +70,7 @@ final class Arrivals implements MigrationTarget {
     @Override
     public Destination check(Offer offer) throws IOException, InterruptedException {
         awaitNoCopy(offer.vm());
-        requireFree(offer.name(), offer.volumes(), offer.persistentDisk());
+        requireFree(offer.vm(), offer.name(), offer.volumes(), offer.persistentDisk());
         for (String volume : offer.sharedVolumes()) {
             if (cluster.local().volumes().find(volume) == null) {
                 throw conflict("the shared volume '%s' does not exist there; create it.", volume);
@@ -107,10 +107,11 @@ final class Arrivals implements MigrationTarget {
         }
     }
 
-    private void requireFree(String name, Collection<String> volumes, @Nullable String disk)
+    private void requireFree(
+            String vm, String name, Collection<String> volumes, @Nullable String disk)
             throws IOException {
         VmStore.checkName(name);
-        if (vms.isTaken(name) || cluster.local().runningNames().contains(name)) {
+        if (vms.isTakenByAnother(name, vm) || cluster.local().runningNames().contains(name)) {
             throw conflict("that node has another VM '%s'; rename one of them.", name);
         }
         for (String volume : volumes) {
@@ -147,7 +148,11 @@ final class Arrivals implements MigrationTarget {
     }
 
     private StoredVm createFolder(Migration migration, Arrival arrival) throws IOException {
-        requireFree(arrival.name(), arrival.volumes().keySet(), arrival.persistentDisk());
+        requireFree(
+                migration.vm(),
+                arrival.name(),
+                arrival.volumes().keySet(),
+                arrival.persistentDisk());
         VmMetadata old = arrival.metadata();
         StoredVm vm =
                 vms.create(

@@ -11,6 +11,7 @@ import io.queztl.base.ErrorCode;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.FailoverChange;
+import io.queztl.cluster.state.Failovers;
 import io.queztl.cluster.state.VmChange;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.images.disk.ImageFormat;
@@ -198,14 +199,20 @@ final class FailoverRequests implements FailoverService {
         }
         ClusterState state = cluster.store().latest();
         if (!state.failovers().isPending(record.id())) {
+            Failovers.Entry entry = state.failovers().entry(record.id());
             state =
                     cluster.store()
                             .commit(
                                     new FailoverChange.SetWanted(
-                                            record.id(),
-                                            record.epoch(),
-                                            state.failovers().entry(record.id()).reports(),
-                                            true));
+                                            record.id(), record.epoch(), entry.reports(), true));
+            // That has ended the node's promise, but the VM has not run since it lost nothing.
+            if (Objects.equals(entry.loss(), 0L)) {
+                state =
+                        cluster.store()
+                                .commit(
+                                        new FailoverChange.OrderFailover(
+                                                record.id(), record.epoch(), false));
+            }
         }
         progress.accept("queztl: its node does not answer; waiting for the VM to fail over ...");
         await(state, record.id(), this::isAway);

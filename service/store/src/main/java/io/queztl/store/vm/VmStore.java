@@ -290,6 +290,11 @@ public final class VmStore {
         return Files.exists(root.resolve(NAMES).resolve(name), LinkOption.NOFOLLOW_LINKS);
     }
 
+    /** Like {@link #isTaken}, but a VM may have left its name here when its folder was lost. */
+    public boolean isTakenByAnother(String name, String id) {
+        return isTaken(name) && !id.equals(idOf(root.resolve(NAMES).resolve(name)));
+    }
+
     /**
      * Names a starting VM. A stopped VM that had the name when this one was stored is renamed.
      *
