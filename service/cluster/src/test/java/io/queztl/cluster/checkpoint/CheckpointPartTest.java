@@ -3,6 +3,7 @@ package io.queztl.cluster.checkpoint;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.queztl.api.CheckpointInfo;
 import io.queztl.api.VmDefinition;
@@ -38,8 +39,6 @@ import io.queztl.store.vm.Place;
 import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.volume.VolumeStore;
-import io.queztl.testkit.LongTest;
-import io.queztl.testkit.Prerequisites;
 import io.queztl.testkit.random.Seeds;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
@@ -238,7 +237,7 @@ class CheckpointPartTest extends HoldersFixture {
     }
 
     @Test
-    @LongTest
+    @SecondCase
     void idleVm_changesNeitherTheStateNorACopy_andRemovalDeletesTheCopies() throws Exception {
         awaitProtection(a, "b", "c");
         long index = store.current().index();
@@ -255,7 +254,7 @@ class CheckpointPartTest extends HoldersFixture {
     }
 
     @Test
-    @LongTest
+    @SecondCase
     void holderThatWasAway_catchesUp_orIsReplaced_andADrainedOneIsEmptied() throws Exception {
         awaitProtection(a, "b", "c");
         Daemon c = daemon("c");
@@ -283,10 +282,10 @@ class CheckpointPartTest extends HoldersFixture {
     }
 
     @Test
-    @LongTest
+    @SecondCase
     void holderWithAFullDisk_isReported_keepsItsCheckpoint_andCatchesUp() throws Exception {
         Path data = Files.createDirectories(DataFolder.of(daemon("c").home));
-        Prerequisites.require(
+        assumeTrue(
                 command(
                         "mount",
                         "-t",
@@ -331,7 +330,7 @@ class CheckpointPartTest extends HoldersFixture {
     }
 
     @Test
-    @LongTest
+    @SecondCase
     void holderThatHasFallenBehind_neverRestoresTheVm() throws Exception {
         awaitProtection(a, "b", "c");
         Daemon c = daemon("c");
@@ -353,7 +352,7 @@ class CheckpointPartTest extends HoldersFixture {
     }
 
     @Test
-    @LongTest
+    @SecondCase
     void damagedCopy_isReplacedByTheOtherHolders() throws Exception {
         awaitProtection(a, "b", "c");
         a.stop();
@@ -370,7 +369,7 @@ class CheckpointPartTest extends HoldersFixture {
     }
 
     @Test
-    @LongTest
+    @SecondCase
     void restore_refusesToOverwrite_andContinuesAfterACrash() throws Exception {
         awaitProtection(a, "b", "c");
         Daemon b = daemon("b");
@@ -395,7 +394,7 @@ class CheckpointPartTest extends HoldersFixture {
     }
 
     @Test
-    @LongTest
+    @SecondCase
     void restoreThatIsGivenUp_leavesNeitherFolderNorVolume() throws Exception {
         awaitProtection(a, "b", "c");
         Daemon b = daemon("b");

@@ -4,19 +4,25 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.api.CheckpointInfo;
+import io.queztl.api.Node;
+import io.queztl.api.StopOptions;
+import io.queztl.api.control.Operation;
+import io.queztl.base.ErrorCode;
 import io.queztl.e2e.daemon.Api;
 import io.queztl.e2e.daemon.Browser;
+import io.queztl.e2e.support.OwnFolders;
+import io.queztl.e2e.support.TinyKernel;
 import io.queztl.images.disk.DiskUnits;
 import io.queztl.images.disk.Images;
 import io.queztl.images.disk.MigratableImage;
 import io.queztl.images.disk.UnlockedImage;
+import io.queztl.node.Nodes;
 import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.CheckpointCopy;
 import io.queztl.store.checkpoint.CheckpointStatus;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
-import io.queztl.testkit.LongTest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -37,6 +43,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** The checkpoints of real VMs, compared with their disks. */
 class CheckpointTest extends ClusterFixture {
+    private static final int USAGE = ErrorCode.INVALID_ARGUMENT.exitStatus();
+    private static final int CONFLICT = ErrorCode.CONFLICT.exitStatus();
     private static final String VM = "kept";
 
     @TempDir Path files;
@@ -44,7 +52,7 @@ class CheckpointTest extends ClusterFixture {
 
     @BeforeEach
     void shortenTheInterval() throws Exception {
-        node(1).done("cluster", "config", "checkpoint-interval", "1");
+        Nodes.of(cluster().home(1)).cluster().configure("checkpoint-interval", "1");
     }
 
     @AfterEach
@@ -74,7 +82,9 @@ class CheckpointTest extends ClusterFixture {
     }
 
     private void shell(String line) throws Exception {
-        node(owner).done("exec", VM, "sh", "-c", line + "; busybox sync");
+        Operation.Exec script = Operation.Exec.script(line + "; busybox sync");
+        assertThat(Nodes.of(cluster().home(owner)).exec(VM, script, null, System.out, System.out))
+                .isZero();
     }
 
     private void write(int unit) throws Exception {
@@ -159,30 +169,7 @@ class CheckpointTest extends ClusterFixture {
     }
 
     @Test
-    void runningThenStoppedVm_isHeldByBothOtherNodes_untilItIsRemoved() throws Exception {
-        runWithDisk();
-        Map<String, Path> data = Map.of("attached/disk0.raw", files.resolve("data.raw"));
-        write(3);
-        assertHeld(data);
-        write(4);
-        assertHeld(data);
-        assertThat(node(2).done("ps"))
-                .containsPattern("UPTIME CHECKPOINT  PORTS.*\nkept .* \\d+s +\\d+s  ");
-
-        node(1).done("stop", "--force", VM);
-        assertHeld(own("root.qcow2", "run.json"));
-
-        String id = stored().id();
-        node(1).done("rm", VM);
-        cluster()
-                .await(
-                        "the deletion of the copies",
-                        () -> !Files.exists(copy(2, id)) && !Files.exists(copy(3, id)));
-    }
-
-    @Test
-    @LongTest
-    void resizeSnapshotRestartMigrationAndRollback_keepTheCheckpointsRight() throws Exception {
+    void everyChangeOfAVm_isHeldByBothOtherNodes_untilItIsRemoved() throws Exception {
         runWithDisk();
         Map<String, Path> data = Map.of("attached/disk0.raw", files.resolve("data.raw"));
         write(1);
@@ -190,9 +177,12 @@ class CheckpointTest extends ClusterFixture {
         node(1).done("disk", "resize", VM, "1", "16M");
         write(200);
         assertHeld(data);
+        assertThat(node(2).done("ps"))
+                .containsPattern("UPTIME CHECKPOINT  PORTS.*\nkept .* \\d+s +\\d+s  ");
 
         write(2);
         node(1).done("stop", "--force", VM);
+        assertHeld(own("root.qcow2", "run.json"));
         node(1).done("start", VM);
         write(5);
         assertHeld(data);
@@ -213,10 +203,43 @@ class CheckpointTest extends ClusterFixture {
         node(2).done("stop", "--force", VM);
         assertHeld(own("restored/disk0.qcow2", "restored/root.qcow2"));
         node(2).done("snapshot", "rm", snapshot);
+
+        String id = stored().id();
+        node(1).done("rm", VM);
+        cluster()
+                .await(
+                        "the deletion of the copies",
+                        () -> Stream.of(1, 2, 3).noneMatch(node -> Files.exists(copy(node, id))));
     }
 
     @Test
-    @LongTest
+    void whatCannotFailOver_isRefused_andUpdateChangesAStoppedVm() throws Exception {
+        OwnFolders node = node(1);
+        new OwnFolders(files).refused(USAGE, "needs a cluster", "run", "-d", "--ha");
+        node.refused(USAGE, "needs -d", "run", "--ha", "--exec", "true");
+        node.refused(USAGE, "leave out --rm and --local", "run", "-d", "--ha", "--local");
+        node.refused(USAGE, "expected 'on', 'off' or 'unfenced'", "run", "-d", "--ha=maybe");
+        node.refused(USAGE, "the folder " + files, "run", "-d", "--ha", "-v", files + ":/m");
+        Node api = Nodes.of(cluster().home(1));
+        api.volumes().create("plain", Map.of());
+        node.refused(USAGE, "the folder volume 'plain'", "run", "-d", "--ha", "-v", "plain:/m");
+        node.refused(USAGE, "--ha=unfenced", "run", "-d", "--ha", "--disk", "nbd://127.0.0.1:1/x");
+
+        owner = 2;
+        String kernel = "--kernel=" + TinyKernel.PRINT_AND_HALT.write(files);
+        node(2).done("run", "-d", "--name", VM, "--node=node2", "-m", "16M", kernel);
+        api.stop(VM, StopOptions.FORCE);
+        node.done("update", "--ha=on", VM);
+        api.start(VM, _ -> {});
+        assertHeld(Map.of());
+        node.refused(CONFLICT, "while it runs", "update", "--ha=off", VM);
+        api.stop(VM, StopOptions.FORCE);
+        node.done("update", "--ha=off", VM);
+        api.start(VM, _ -> {});
+        assertThat(node.done("inspect", VM)).doesNotContain("\"ha\"");
+    }
+
+    @Test
     void firmwareVariables_areHeld_andRestMetricsAndTheWebConsoleSaySo() throws Exception {
         Path variables = files.resolve("vars.fd");
         run("--firmware", "ovmf", "--firmware-vars", variables.toString());

@@ -1,15 +1,24 @@
 package io.queztl.e2e.cluster;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.queztl.api.CheckpointInfo;
+import io.queztl.api.Node;
 import io.queztl.api.VmInfo;
+import io.queztl.api.cluster.ClusterStatus;
+import io.queztl.api.cluster.NodeInfo;
+import io.queztl.api.control.Operation;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Tool;
+import io.queztl.node.LocalNode;
 import io.queztl.node.Nodes;
 import io.queztl.store.vm.AsideStore;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
 import io.queztl.store.vm.VmRun;
 import io.queztl.store.vm.VmStore;
+import java.io.ByteArrayOutputStream;
+import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -38,7 +47,7 @@ final class FailingCluster implements AutoCloseable {
         variables.put("QUEZTL_CLUSTER_TIME_SCALE", timeScale());
         nodes = TestCluster.start(3, variables);
         image = CountingVm.storeImage(nodes.home(1));
-        on(1).done("cluster", "config", "checkpoint-interval", "1");
+        api(1).cluster().configure("checkpoint-interval", "1");
     }
 
     static String timeScale() {
@@ -68,6 +77,14 @@ final class FailingCluster implements AutoCloseable {
         return nodes.node(node);
     }
 
+    /**
+     * Calls a node without starting a command. Its daemon must be running, and VMs must not be
+     * started this way, or {@link #freeze} would not find their processes.
+     */
+    Node api(int node) {
+        return Nodes.of(nodes.home(node));
+    }
+
     /** Starts, from node 1, a VM that echoes on port 7. */
     void run(String name, int node, String... options) throws Exception {
         List<String> line =
@@ -92,14 +109,25 @@ final class FailingCluster implements AutoCloseable {
         return VmStore.of(nodes.home(node)).find(name);
     }
 
+    /** Returns the process of a node's VM. */
+    ProcessHandle runner(int node, String name) {
+        return ProcessHandle.of(Objects.requireNonNull(info(node, name).pid())).orElseThrow();
+    }
+
     /** Returns what a node says about a VM, without starting a command. */
     VmInfo info(int node, String name) {
-        return Nodes.of(nodes.home(node)).get(name);
+        return api(node).get(name);
     }
 
     /** Runs a script in a VM of a node. */
     String shell(int node, String name, String script) throws Exception {
-        return on(node).done("exec", name, "sh", "-c", script);
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        int status =
+                new LocalNode(nodes.home(node))
+                        .exec(name, Operation.Exec.script(script), null, out, out);
+        String text = out.toString(StandardCharsets.UTF_8);
+        assertThat(status).as(text).isZero();
+        return text;
     }
 
     /** Waits until two other nodes have all that a VM has written so far. */
@@ -150,13 +178,24 @@ final class FailingCluster implements AutoCloseable {
                                                         && copy.origin().name().equals(name)));
     }
 
-    /** Lets frozen nodes continue, and starts the daemons that are missing. */
+    /** Lets frozen nodes continue, starts the missing daemons, and waits until all answer. */
     void heal() throws Exception {
         for (int node : List.copyOf(frozen.keySet())) {
             thaw(node);
         }
         for (int node = 1; node <= 3; node++) {
-            on(node).done("cluster", "status");
+            if (nodes.processes(node, "daemon").isEmpty()) {
+                on(node).done("cluster", "status");
+            }
+        }
+        for (int node = 1; node <= 3; node++) {
+            Node api = api(node);
+            nodes.await(
+                    "node %d to reach the others".formatted(node),
+                    () ->
+                            api.cluster().status() instanceof ClusterStatus status
+                                    && status.quorum()
+                                    && status.nodes().stream().allMatch(NodeInfo::reachable));
         }
     }
 
