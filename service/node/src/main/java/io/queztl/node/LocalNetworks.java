@@ -77,13 +77,16 @@ final class LocalNetworks implements NetworkService {
     @Override
     public Set<String> referenced() {
         Set<String> names = new HashSet<>();
+        if (UnreadableVms.exist(vms.store(), home, "network")) {
+            list().forEach(each -> names.add(each.name()));
+        }
         for (StoredVm vm : vms.store().list()) {
             try {
                 VmSpecJson.read(vm.description(), home)
                         .networks()
                         .forEach(each -> names.add(each.network()));
             } catch (CommandException e) {
-                // The VM is deleted or damaged, so it cannot join a network.
+                // The VM has just been deleted, or is counted above.
             }
         }
         return names;
@@ -91,9 +94,6 @@ final class LocalNetworks implements NetworkService {
 
     @Override
     public List<NetworkInfo> unused() {
-        if (UnreadableVms.exist(vms.store(), home, "network")) {
-            return List.of();
-        }
         Set<String> referenced = referenced();
         return list().stream()
                 .filter(each -> !each.spansCluster())

@@ -9,7 +9,7 @@ import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
 
 /** Tells when it is unknown what a node's VMs use, so that nothing may count as unused. */
-final class UnreadableVms {
+public final class UnreadableVms {
     private UnreadableVms() {}
 
     /**
@@ -17,7 +17,7 @@ final class UnreadableVms {
      *
      * @param kind what is therefore not pruned, such as "volume"
      */
-    static boolean exist(VmStore vms, Home home, String kind) {
+    public static boolean exist(VmStore vms, Home home, String kind) {
         vms.requireListable();
         for (StoredVm vm : vms.unsorted()) {
             try {

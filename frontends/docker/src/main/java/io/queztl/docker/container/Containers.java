@@ -27,6 +27,7 @@ import io.queztl.guests.oci.RootDisk;
 import io.queztl.linux.Log;
 import io.queztl.linux.Terminal;
 import io.queztl.node.LocalNode;
+import io.queztl.node.UnreadableVms;
 import io.queztl.store.pool.Pool;
 import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.StoredVm;
@@ -39,10 +40,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -124,7 +127,7 @@ public final class Containers implements ImageUse {
     }
 
     /** The audit log, for the changes that are not among those events. */
-    EngineAudit audit() {
+    public EngineAudit audit() {
         return audit;
     }
 
@@ -189,6 +192,28 @@ public final class Containers implements ImageUse {
             users.putIfAbsent(StoredImages.idOf(each.vm().folder()), each.id());
         }
         return users;
+    }
+
+    @Override
+    public @Nullable Set<String> neededImages() throws IOException {
+        if (UnreadableVms.exist(node.store(), node.home(), "image")) {
+            return null;
+        }
+        Set<String> ids = new HashSet<>();
+        for (Container each : list()) {
+            String id = StoredImages.idOf(each.vm().folder());
+            try {
+                // Without a copy of its image's configuration, only the image's name is known.
+                if (id.isEmpty()
+                        && images.find(each.image()) instanceof StoredImages.Stored named) {
+                    id = named.id();
+                }
+            } catch (DockerException e) {
+                return null;
+            }
+            ids.add(id);
+        }
+        return ids;
     }
 
     // ---- creating

@@ -295,10 +295,10 @@ public final class StoredImages {
         }
     }
 
-    /** The images that no container uses. */
+    /** The images that containers are known not to need. */
     List<Stored> unused(ImageUse use) throws IOException {
-        Set<String> used = use.containersByImage().keySet();
-        return list().stream().filter(each -> !used.contains(each.id())).toList();
+        Set<String> used = use.neededImages();
+        return list().stream().filter(each -> used != null && !used.contains(each.id())).toList();
     }
 
     /** Deletes the unused images that have all of these labels. */

@@ -61,7 +61,10 @@ public interface NetworkService {
     /** The running VMs in a network. */
     List<Member> members(NetworkInfo network);
 
-    /** The names of the networks that persistent VMs, running or not, are configured to join. */
+    /**
+     * The names of the networks that persistent VMs, running or not, are configured to join. A VM
+     * whose description cannot be read counts for all networks of its node.
+     */
     Set<String> referenced();
 
     /** The networks that have no running VM and are not {@linkplain #referenced referenced}. */

@@ -43,9 +43,15 @@ class DamagedStoresTest extends DockerFixture {
         assertThat(done("images", "-f", damaged)).contains("bad");
 
         done("network", "create", "other");
+        done("commit", "--change", "LABEL spare=yes", "good", "spare");
         done("network", "prune", "-f");
         done("volume", "prune", "-f");
+        done("image", "prune", "-a", "-f", "--filter", "label=spare");
+        assertThat(done("network", "ls")).as("the damaged VM may need it").contains("other");
+        assertThat(done("images")).contains("spare");
         done("rm", "bad");
+        assertThat(done("network", "prune", "-f")).contains("other");
+        assertThat(done("image", "prune", "-a", "-f", "--filter", "label=spare")).contains("spare");
         done("volume", "rm", "bad");
         done("network", "rm", "bad");
         done("rmi", "bad");
