@@ -5,6 +5,7 @@ import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
+import io.queztl.base.files.LockFile;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.JsonObject;
@@ -29,6 +30,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.locks.LockSupport;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -43,6 +45,9 @@ final class ResticStorage implements Storage {
 
     /** A reader does without its mark rather than wait for long; the place may be read-only. */
     private static final Duration MARK = Duration.ofMinutes(1);
+
+    private static final String INIT_LOCK = ".queztl-init.lock";
+    private static final Duration LOCK_POLL = Duration.ofMillis(100);
 
     private static final String TAG = "queztl";
     private static final Pattern ID = Pattern.compile("[0-9a-f]{64}");
@@ -85,9 +90,37 @@ final class ResticStorage implements Storage {
         closer = new Restic(place, home, work, !uncached, () -> {});
     }
 
-    /** restic takes no lock for this, and two hosts that do it together ruin the repository. */
-    void create() throws IOException {
+    /**
+     * restic takes no lock for this, and two hosts that do it together ruin the repository. In a
+     * folder, which they may share by a network file system, they take one of Queztl's.
+     */
+    void create(String repository, Pulse pulse) throws IOException {
         restic.requireUsable();
+        if (!repository.matches("(local:)?/.*")) {
+            init();
+            return;
+        }
+        Path folder = DataFolder.createPrivate(Path.of(repository.replaceFirst("^local:", "")));
+        try (LockFile _ = awaitLock(folder.resolve(INIT_LOCK), pulse)) {
+            if (Files.notExists(folder.resolve("config"))) {
+                init();
+            }
+        }
+    }
+
+    private static LockFile awaitLock(Path file, Pulse pulse) throws IOException {
+        long end = System.nanoTime() + QUERY.toNanos();
+        do {
+            if (LockFile.tryExclusive(file) instanceof LockFile lock) {
+                return lock;
+            }
+            pulse.beat();
+            LockSupport.parkNanos(LOCK_POLL.toNanos());
+        } while (System.nanoTime() - end < 0);
+        throw new IOException("another host is still creating the repository; try again");
+    }
+
+    private void init() throws IOException {
         restic.run(QUERY, null, List.of("init"));
         if (ids("keys").size() != 1) {
             throw new IOException(

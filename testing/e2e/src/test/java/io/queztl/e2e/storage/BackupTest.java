@@ -17,6 +17,7 @@ import io.queztl.e2e.daemon.RunningDaemon;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
 import io.queztl.guests.stock.StockGuest;
+import io.queztl.store.backup.Storages;
 import io.queztl.store.backup.StoredSchedule;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmFile;
@@ -27,9 +28,14 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.InstantSource;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -219,6 +225,8 @@ class BackupTest extends BackupFixture {
         queztl("backup restore db --from %s", place);
         Path snapshots = folder.resolve("restic/snapshots");
         String restic = "restic:" + snapshots.getParent();
+        createTwiceAtOnce(BackupPlace.parse(restic, home));
+        assertThat(list(snapshots.resolveSibling("keys"))).hasSize(1);
         String old = backUp(restic).name();
         List<Path> before = list(snapshots);
         backUp(restic);
@@ -235,6 +243,20 @@ class BackupTest extends BackupFixture {
         assertThat(verified.status()).isEqualTo(9);
         assertThat(verified.out()).contains(old + " is intact");
         assertThat(verified.err()).contains("restic-snapshot-");
+    }
+
+    /** As two hosts do that are not in one cluster. */
+    private void createTwiceAtOnce(BackupPlace where) throws Exception {
+        Callable<Boolean> create =
+                () -> {
+                    Storages.of(home, InstantSource.system()).create(where, () -> {});
+                    return true;
+                };
+        try (ExecutorService threads = Executors.newCachedThreadPool()) {
+            for (Future<Boolean> created : threads.invokeAll(List.of(create, create))) {
+                assertThat(created.get()).isTrue();
+            }
+        }
     }
 
     private static List<Path> list(Path directory) throws IOException {
