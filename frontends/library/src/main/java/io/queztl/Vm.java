@@ -243,6 +243,7 @@ public final class Vm implements AutoCloseable {
                                     in,
                                     output,
                                     errors);
+            vm().audit("vm.exec", command[0]);
             return new ExecResult(status, output.toString(UTF_8), errors.toString(UTF_8));
         });
     }
@@ -250,11 +251,13 @@ public final class Vm implements AutoCloseable {
     /** Copies a file or folder into the guest: into an existing folder, or to a new name. */
     public void copyIn(Path from, String to) {
         vm().runWhileRunning(() -> files().upload(from, new GuestFiles.Remote(vm().id(), to)));
+        vm().audit("vm.cp", "to " + to);
     }
 
     /** Copies a file or folder out of the guest: into an existing folder, or to a new name. */
     public void copyOut(String from, Path to) {
         vm().runWhileRunning(() -> files().download(new GuestFiles.Remote(vm().id(), from), to));
+        vm().audit("vm.cp", "from " + from);
     }
 
     private GuestFiles files() {

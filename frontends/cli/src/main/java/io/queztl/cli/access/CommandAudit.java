@@ -14,11 +14,11 @@ import picocli.CommandLine;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.ParseResult;
 
-/** Runs a command on this host, and records it in the audit log unless it changes nothing. */
+/** Runs a command on this host, and records it in the audit log unless it only reads. */
 public final class CommandAudit {
-    /** Commands that only read, enter a guest, serve, or work on the user's own files. */
+    /** Commands that only read, serve, or work on the user's own files. */
     private static final String UNRECORDED =
-            "ps|logs|wait|top|stats|df|events|audit|exec|shell|cp|console|screen|screenshot"
+            "ps|logs|wait|top|stats|df|events|audit"
                     + "|doctor|completion|web|docker|daemon|pool|(remote|offline) .*"
                     + "|(.* )?(ls|inspect|info|check|status|verify|log|disks|serve|export)"
                     + "|image (create|resize|convert)|kernel config|cluster demo|backup (files|extract)";
@@ -107,11 +107,12 @@ public final class CommandAudit {
         int most =
                 switch (command) {
                     case "cluster join" -> 0;
-                    case "group create", "group update" -> 2;
+                    case "exec", "group create", "group update" -> 2;
                     default -> Integer.MAX_VALUE;
                 };
         List<String> words = new ArrayList<>();
         arguments(parsed).stream()
+                .filter(word -> !word.equals("--"))
                 .limit(most)
                 .map(word -> AuditText.vmName(home, word))
                 .forEach(words::add);

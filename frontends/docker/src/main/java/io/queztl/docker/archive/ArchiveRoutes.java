@@ -191,6 +191,7 @@ public final class ArchiveRoutes {
         Container container = containers.get(exchange);
         String path = path(exchange);
         String stat = stat(container, path);
+        containers.audit().done("vm.cp", container.vm().title() + " from " + path);
         String bare = path.replaceFirst("(.)/+$", "$1");
         int slash = bare.lastIndexOf('/');
         String name = bare.substring(slash + 1);
@@ -378,6 +379,7 @@ public final class ArchiveRoutes {
                 }
             }
         }
+        containers.audit().done("vm.cp", container.vm().title() + " to " + path);
         exchange.empty(200);
     }
 }

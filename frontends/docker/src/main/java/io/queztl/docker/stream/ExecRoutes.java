@@ -186,6 +186,8 @@ public final class ExecRoutes {
         int status = ErrorCode.CONFLICT.exitStatus();
         try (VmStream stream =
                 engines.node().openExec(exec.container.id(), operation(exec, detached))) {
+            String command = request.textOrTexts("Cmd").getFirst();
+            containers.audit().done("vm.exec", exec.container.name() + " " + command);
             ExecClient program = new ExecClient(stream);
             if (detached) {
                 OutputStream nothing = OutputStream.nullOutputStream();

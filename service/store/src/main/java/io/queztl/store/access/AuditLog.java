@@ -2,6 +2,7 @@ package io.queztl.store.access;
 
 import io.queztl.api.access.AuditEntry;
 import io.queztl.api.rpc.RpcJson;
+import io.queztl.base.CommandException;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.RecordJson;
@@ -36,8 +37,21 @@ public final class AuditLog {
 
     /** Creates no file yet. */
     public AuditLog(Home home) {
-        folder = DataFolder.of(home).resolve("audit");
+        folder = folder(home);
         json = RpcJson.of(home);
+    }
+
+    private static Path folder(Home home) {
+        return DataFolder.of(home).resolve("audit");
+    }
+
+    /** Returns whether a node has ever recorded anything. */
+    public static boolean exists(Home home) {
+        try {
+            return Files.isDirectory(folder(home));
+        } catch (CommandException e) {
+            return false; // the user has no home folder
+        }
     }
 
     /** Appends an entry, and returns when it is on the disk. */

@@ -2,6 +2,7 @@ package io.queztl.store.access;
 
 import io.queztl.api.access.AuditEntry;
 import io.queztl.api.access.AuditEntry.Result;
+import io.queztl.api.rpc.RpcJson;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.linux.Log;
@@ -53,22 +54,30 @@ public final class OwnerAudit {
         write(action, subject, Result.FAILED, message);
     }
 
+    /** Prepares an entry and drops it, so that an AOT cache gets the classes. */
+    public void rehearse() {
+        byte[] _ = RecordFolder.encode(RpcJson.of(home), entry("", "", Result.DONE, null));
+    }
+
+    private AuditEntry entry(
+            String action, String subject, Result result, @Nullable String message) {
+        return new AuditEntry(
+                Instant.now().truncatedTo(ChronoUnit.MILLIS),
+                AuditEntry.OWNER,
+                frontEnd,
+                action,
+                AuditText.printable(Redaction.apply(subject.strip())),
+                result,
+                message,
+                null);
+    }
+
     private void write(String action, String subject, Result result, @Nullable String message) {
         if (home.remote() != null) {
             return;
         }
-        AuditEntry entry =
-                new AuditEntry(
-                        Instant.now().truncatedTo(ChronoUnit.MILLIS),
-                        AuditEntry.OWNER,
-                        frontEnd,
-                        action,
-                        AuditText.printable(Redaction.apply(subject.strip())),
-                        result,
-                        message,
-                        null);
         try {
-            new AuditLog(home).appendWithoutSync(entry);
+            new AuditLog(home).appendWithoutSync(entry(action, subject, result, message));
         } catch (IOException | CommandException e) {
             if (result == Result.DONE) {
                 Log.warn(OwnerAudit.class, "cannot write the audit log", e, "it lacks this change");

@@ -7,6 +7,7 @@ import io.queztl.VmHost;
 import io.queztl.base.json.Json;
 import io.queztl.e2e.docker.Npm;
 import io.queztl.e2e.support.OwnFolders;
+import io.queztl.e2e.support.TinyKernel;
 import io.queztl.e2e.support.Tool;
 import io.queztl.node.LocalNode;
 import java.io.InputStream;
@@ -307,6 +308,13 @@ class AccessTest {
         node.done("rename " + id + " second");
         node.done("update second --cpus 2");
         node.done("inspect second");
+        new OwnFolders(folder)
+                .done(
+                        "run",
+                        "--name=brief",
+                        "-m",
+                        "16M",
+                        "--kernel=" + TinyKernel.POWER_OFF.write(folder));
         node.done("volume create logged --label note=hunter2");
         VmHost.of(node.home().environment()).attach(id).rename("third");
         node.done("rm third");
@@ -324,10 +332,11 @@ class AccessTest {
                         .path("Id")
                         .asString();
         docker("POST", "/containers/" + container + "/rename?name=fifth", "");
+        docker("PUT", "/containers/" + container + "/archive?path=/etc", "@" + archive);
         docker("DELETE", "/containers/" + container, "");
         docker("DELETE", "/volumes/logged", "");
         assertThat(
-                        owner.done("GET", "/v1/audit?limit=12")
+                        owner.done("GET", "/v1/audit?limit=14")
                                 .path("entries")
                                 .valueStream()
                                 .map(entry ->
@@ -339,6 +348,7 @@ class AccessTest {
                         "127.0.0.1 refused vm.screenshot first",
                         "command done vm.rename first second",
                         "command done vm.update second --cpus 2",
+                        "command done vm.foreground brief",
                         "command done volume.create logged --label",
                         "library done vm.update second name=third",
                         "command done vm.remove third",
@@ -346,6 +356,7 @@ class AccessTest {
                                 + image.substring("sha256:".length()).substring(0, 12),
                         "docker done vm.create fourth tiny:1",
                         "docker done vm.rename fourth fifth",
+                        "docker done vm.cp fifth to /etc",
                         "docker done vm.remove fifth",
                         "docker done volume.remove logged");
     }
