@@ -42,6 +42,7 @@ final class WebFiles {
                     "novnc/rfb.mjs",
                     "output.js",
                     "page.js",
+                    "restore.js",
                     "roles.js",
                     "schedules.js",
                     "screen.js",

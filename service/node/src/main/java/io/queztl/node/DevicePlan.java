@@ -125,17 +125,23 @@ public final class DevicePlan {
     public static VmDefinition requireChangeable(Home home, StoredVm vm) {
         vm.requireHere();
         VmDefinition definition = StoredDefinition.read(vm, home);
-        if (Files.exists(vm.folder().resolve("container.json"))) {
-            throw refused(
-                    vm, "it is a container of Docker's API; create it again with other options");
-        }
-        if (definition.placement().group() != null) {
-            throw refused(vm, "it is a member of a group; update the group");
-        }
-        if (RestoredState.of(vm.folder()).willResume()) {
-            throw refused(vm, "it has yet to resume its snapshot; start it first");
+        if (obstacle(vm, definition) instanceof String reason) {
+            throw refused(vm, reason);
         }
         return definition;
+    }
+
+    /** Returns why none of a VM's devices can be changed; null if they can. */
+    static @Nullable String obstacle(StoredVm vm, VmDefinition definition) {
+        if (Files.exists(vm.folder().resolve(VmDamage.CONTAINER))) {
+            return "it is a container of Docker's API; create it again with other options";
+        }
+        if (definition.placement().group() != null) {
+            return "it is a member of a group; update the group";
+        }
+        return RestoredState.of(vm.folder()).willResume()
+                ? "it has yet to resume its snapshot; start it first"
+                : null;
     }
 
     static CommandException refused(StoredVm vm, String reason) {

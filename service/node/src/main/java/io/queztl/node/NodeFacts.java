@@ -103,6 +103,9 @@ public final class NodeFacts implements HostFacts {
                 reasons.put(name, why);
             }
         });
+        if (DevicePlan.obstacle(stored, vm) instanceof String why) {
+            reasons.put("changeDevices", why);
+        }
         return reasons;
     }
 

@@ -1,12 +1,11 @@
 // The backups in one place, or those of one VM.
 import {send, task, vmPath} from './api.js';
-import {checkbox, field, form, hint, input, select} from './form.js';
+import {field, form, select} from './form.js';
 import {actionButton, list, titled} from './list.js';
-import {button, bytes, date, fill, h, heading, keepCurrent, notify, vmAddress, withProgress} from './page.js';
+import {button, bytes, date, fill, h, heading, keepCurrent, notify, withProgress} from './page.js';
+import {browseFiles, inPlace, restoreCluster, restoreSet, restoreVm, restoreVolume} from './restore.js';
 import {may} from './roles.js';
 import {lastPlace, placeField, scheduleList} from './schedules.js';
-
-const inPlace = (backup, what = '') => `/v1/backups/${encodeURIComponent(backup.name)}${what}?place=${encodeURIComponent(backup.place)}`;
 
 /** Counts the changes of this tab. Reading a place can be slow, so it is read again only after one. */
 let changes = 0;
@@ -31,22 +30,12 @@ export async function backUp(vm) {
   }, await vmField(vm, ...cluster), placeField());
 }
 
-const restoreCluster = ({name, place}) => form(`Restore ${name}`, 'Restore', async (_, progress) => {
-  await task(`/v1/backups/${encodeURIComponent(name)}/restore`, {place}, progress);
-  location.hash = '#/nodes';
-}, hint('Its settings, labels, networks, groups and tokens are added to this cluster.'));
-
-const restoreVm = (backup) => form(`Restore ${backup.name}`, 'Restore', async ({name, suffix, useVolumes, start}, progress) => {
-  const body = {place: backup.place, backups: [backup.name], name, suffix, useVolumes: Boolean(useVolumes), start: Boolean(start)};
-  location.hash = vmAddress((await task('/v1/backups/restore', body, progress)).vms[0]);
-},
-field('Name of the new VM', input('name', {placeholder: backup.vm})),
-field('Or a suffix, for a copy beside the original', input('suffix', {placeholder: '-copy'})),
-backup.volumes.length ? checkbox('useVolumes', 'Use the volumes that exist as they are, and do not restore them') : null,
-checkbox('start', 'Start it'));
-
 const RESTORE = {title: 'Restore', applies: (backup) => !backup.damaged,
   run: async (backup) => (backup.state === 'cluster' ? restoreCluster : restoreVm)(backup)};
+
+// These two also get what is intact out of a damaged backup.
+const VOLUME = {title: 'Restore volume', applies: (backup) => backup.volumes.length, run: async (backup) => restoreVolume(backup)};
+const FILES = {title: 'Files', applies: (backup) => backup.vm, run: async (backup) => browseFiles(backup)};
 
 const changing = (work) => (backup) => work(backup).finally(() => { changes += 1; });
 
@@ -71,7 +60,7 @@ const columns = (vm) => [
   {title: 'Taken', value: (backup) => backup.taken, cell: (backup) => date(backup.taken)},
   {title: 'Size', kind: 'number', value: (backup) => backup.bytes,
     cell: (backup) => [bytes(backup.bytes), h('small', {}, `${bytes(backup.addedBytes)} added`)]},
-  {kind: 'actions', cell: (backup) => [RESTORE, VERIFY, PROTECT, UNPROTECT, REMOVE].map((action) => actionButton(action, backup))},
+  {kind: 'actions', cell: (backup) => [RESTORE, VOLUME, FILES, VERIFY, PROTECT, UNPROTECT, REMOVE].map((action) => actionButton(action, backup))},
 ];
 
 /** `show(places, version)` reads the places if either argument is new. Each is read by itself, since one may hang. */
@@ -132,5 +121,6 @@ export async function backups(gone) {
     fill(where, place);
     stored.show(place ? [place] : [], schedules);
   }, 10000, gone);
-  return [heading('Backups', where, openButton(), button('Create backup', backUp, 'main')), ...stored.elements, ...planned.elements];
+  const several = button('Restore several', () => restoreSet(where.textContent));
+  return [heading('Backups', where, openButton(), several, button('Create backup', backUp, 'main')), ...stored.elements, ...planned.elements];
 }

@@ -9,7 +9,7 @@ import {allVolumes} from './volumes.js';
 const add = (vm, kind, ...texts) => send('PATCH', vmPath(vm), {add: {[kind]: texts}});
 
 /** Whether the devices of a VM can be changed now, and by this token. */
-export const changeable = (vm) => mayUse(vm) && vm.spec && !vm.placement?.group && (vm.pid || stopped(vm));
+export const changeable = (vm) => mayUse(vm) && vm.spec && !vm.placement?.group && !vm.cannot?.changeDevices && (vm.pid || stopped(vm));
 
 /** The field for ports. Only an admin chooses those of the host. */
 export const portsField = (attributes, wide) => field(may('admin') ? 'Published ports' : 'Ports to publish on free ports of the host',

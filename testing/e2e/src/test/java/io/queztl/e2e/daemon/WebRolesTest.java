@@ -2,9 +2,13 @@ package io.queztl.e2e.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.Vm;
+import io.queztl.VmHost;
 import io.queztl.api.spec.Restart;
+import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.json.Json;
 import io.queztl.e2e.support.OwnFoldersFixture;
+import io.queztl.node.VmDamage;
 import io.queztl.store.vm.AsideStore;
 import io.queztl.store.vm.VmMetadata;
 import io.queztl.store.vm.VmStore;
@@ -41,7 +45,7 @@ class WebRolesTest extends OwnFoldersFixture {
              | tied | | Create VM, Shell, Start, Stop |
             vm/web | Published port | Backups, JSON, Output, Overview, Snapshots | Add interface, Add volume, Disconnect, Edit, Force stop, Fork, Join a network, Migrate, Pause, Publish ports, Remove, Restart, Shell, Snapshot, Stop, Terminal, Unpublish | Add disk, Back up
             vm/tied | onerror | Backups, JSON, Output, Overview, Snapshots | Start | Add disk, Add folder, Add interface, Add volume, Back up, Delete, Edit, Join a network, Migrate, Publish ports, Remove, Shell, Terminal
-            vm/idle/backups | 30 daily | Backups, JSON, Output, Overview, Snapshots | Delete, Edit, Migrate, Shell, Start, Terminal | Back up, Edit schedule, Open a place, Restore, Schedule backups, Unprotect, Unschedule, Verify
+            vm/idle/backups | 30 daily | Backups, JSON, Output, Overview, Snapshots | Delete, Edit, Migrate, Shell, Start, Terminal | Back up, Edit schedule, Files, Open a place, Restore, Restore volume, Schedule backups, Unprotect, Unschedule, Verify
             images | Images | | Pull |
             volumes | spare | | Create volume, Enlarge | Delete
             networks | web | | Connect a VM, Create network |
@@ -95,7 +99,10 @@ class WebRolesTest extends OwnFoldersFixture {
             }
             assertThat(owner.done("GET", "/v1/audit").findValuesAsString("result"))
                     .containsOnly("done");
+            ownerEntersTheGuest();
             adminRestoresABackup();
+            adminDownloadsAFile();
+            checkOffersForAContainer();
             adminChangesDevices();
             adminWatchesATask();
             operatorTakesItApart();
@@ -162,7 +169,20 @@ class WebRolesTest extends OwnFoldersFixture {
     }
 
     private void adminSchedulesBackups() throws Exception {
-        owner.done("POST", "/v1/vms", Json.write(Map.of("name", "idle", "start", false)));
+        owner.done("POST", "/v1/volumes", Json.write(Map.of("name", "notes")));
+        Files.writeString(
+                Files.createDirectory(volume("notes").resolve("sub")).resolve(MARKUP), "buy tea");
+        owner.done(
+                "POST",
+                "/v1/vms",
+                Json.write(
+                        Map.of(
+                                "name",
+                                "idle",
+                                "start",
+                                false,
+                                "volumes",
+                                List.of("notes:/notes"))));
         visit("admin", "vm/idle/backups", "No schedule");
         String place = folder.resolve("backups " + MARKUP).toString();
         submit(
@@ -198,6 +218,65 @@ class WebRolesTest extends OwnFoldersFixture {
         browser.awaitText("#backups", "No schedule");
         submit("Restore", "Restore", "suffix", "-copy");
         browser.awaitText("h1", "idle-copy");
+
+        visit("admin", "backups", "protected");
+        submit("Restore volume", "Restore", "name", "saved");
+        assertThat(volume("saved").resolve("sub").resolve(MARKUP)).hasContent("buy tea");
+
+        visit("admin", "backups", "protected");
+        submit("Restore several", "Restore", "backups", "idle", "suffix", "-set");
+        browser.awaitText("main", "idle-set");
+    }
+
+    private Path volume(String name) {
+        return VolumePaths.folder(new Laptop(folder).home(), name);
+    }
+
+    private void adminDownloadsAFile() throws Exception {
+        visit("admin", "backups", "protected");
+        photograph("place");
+        browser.press("Files");
+        browser.fill("source", "notes");
+        browser.awaitText("dialog tbody", "sub");
+        browser.press("Open");
+        browser.awaitText("dialog tbody", "onerror");
+        photograph("files");
+        // The browser must not save the file in the user's folder.
+        browser.value("!!(HTMLAnchorElement.prototype.click = () => {})");
+        browser.value("!!(URL.createObjectURL = b => b.text().then(t => window.saved = t) && '')");
+        browser.press("Download");
+        browser.await("!!window.saved?.includes('buy tea')");
+        browser.press("Close");
+    }
+
+    private void checkOffersForAContainer() throws Exception {
+        Path vm = VmStore.of(new Laptop(folder).home()).get("idle-set").folder();
+        Files.writeString(
+                vm.resolve(VmDamage.CONTAINER),
+                Json.write(
+                        Map.of(
+                                "version",
+                                1L,
+                                "Image",
+                                "",
+                                "Config",
+                                Map.of(),
+                                "HostConfig",
+                                Map.of())));
+        visit("admin", "vm/idle-set", "/notes");
+        assertThat(shown(".facts button")).isSubsetOf("Join a network");
+    }
+
+    private void ownerEntersTheGuest() throws Exception {
+        Laptop node = new Laptop(folder);
+        Path copy = folder.resolve("copy");
+        node.done("exec web touch /data/note");
+        node.done("cp web:/data/note " + copy);
+        Vm web = VmHost.of(node.home().environment()).attach("web");
+        web.exec("echo", "hunter2");
+        web.copyIn(copy, "/copy");
+        assertThat(owner.done("GET", "/v1/audit?limit=4").findValuesAsString("subject"))
+                .containsExactly("web touch", "web:/data/note " + copy, "web echo", "web to /copy");
     }
 
     private void checkOffers(String role) throws Exception {
