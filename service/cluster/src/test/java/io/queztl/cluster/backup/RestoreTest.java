@@ -14,14 +14,21 @@ import io.queztl.api.spec.PublishedPorts;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.api.spec.VolumePaths;
+import io.queztl.images.disk.ImageFormat;
+import io.queztl.images.ext4.Ext4Writer;
+import io.queztl.images.tree.FileTree;
+import io.queztl.images.tree.Spool;
 import io.queztl.node.VmDamage;
 import io.queztl.store.backup.Repository;
 import io.queztl.store.backup.Storage;
 import io.queztl.store.backup.Storages;
 import io.queztl.store.vm.StoredVm;
+import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -29,6 +36,8 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -36,6 +45,8 @@ import org.junit.jupiter.api.Test;
 class RestoreTest extends BackupsFixture {
     private static final Map<String, String> SHOP = Map.of(VmSelection.PROJECT, "shop");
     private static final List<String> PROJECT = List.of(VmSelection.PROJECT + "=shop");
+
+    private static final int FILES = 200, FILE_BYTES = 100_000;
 
     /** What a Docker client has asked for. */
     private static final String CONTAINER =
@@ -170,13 +181,54 @@ class RestoreTest extends BackupsFixture {
         assertThat(backups.files(new BackupPath("web", null, "/mnt/uploads"), place, false))
                 .extracting(BackupFile::path)
                 .containsExactly("/mnt/uploads/order");
-        ByteArrayOutputStream tar = new ByteArrayOutputStream();
-        try (VmStream archive = backups.extract(new BackupPath("web", "uploads", "order"), place)) {
-            archive.copyTo(tar, OutputStream.nullOutputStream(), () -> true);
-        }
-        assertThat(tar.toString(StandardCharsets.UTF_8))
+        assertThat(extract(new BackupPath("web", "uploads", "order")))
                 .startsWith("order")
                 .contains("older order");
+    }
+
+    /** Returns how many bytes this process has read so far. */
+    private static long bytesRead() throws IOException {
+        String line = Files.readAllLines(Path.of("/proc/self/io")).getFirst();
+        return Long.parseLong(line.substring("rchar: ".length()));
+    }
+
+    @Test
+    void oneFileOfADiskOrFolder_isRestoredWithoutReadingATenth() throws Exception {
+        Random random = new Random(1);
+        Path disk = folder.resolve("disk.raw");
+        DeviceConfig volume = volume("many");
+        byte[] content = new byte[FILE_BYTES];
+        try (Spool spool = Spool.in(folder, 2L * FILES * FILE_BYTES)) {
+            FileTree tree = new FileTree(spool);
+            for (int i = 0; i < FILES; i++) {
+                random.nextBytes(content);
+                tree.file("file" + i, 0644, content);
+                Files.write(VolumePaths.folder(home, "many").resolve("file" + i), content);
+            }
+            Ext4Writer.write(tree, disk, 64 << 20, new UUID(1, 2), "x", 0);
+        }
+        define(
+                "large",
+                Map.of(),
+                new DiskConfig(disk.toString(), ImageFormat.RAW, false, "", false, false, false),
+                volume);
+        backUp("large");
+
+        for (String path : List.of("/file", "/mnt/many/file")) {
+            extract(new BackupPath("large", null, path + 0)); // loads the classes
+            long before = bytesRead();
+            String tar = extract(new BackupPath("large", null, path + (FILES - 1)));
+            assertThat(bytesRead() - before).as(path).isLessThan(FILES * FILE_BYTES / 10);
+            assertThat(tar.contains(new String(content, StandardCharsets.ISO_8859_1))).isTrue();
+        }
+    }
+
+    private String extract(BackupPath path) throws Exception {
+        ByteArrayOutputStream tar = new ByteArrayOutputStream();
+        try (VmStream archive = backups.extract(path, place)) {
+            archive.copyTo(tar, OutputStream.nullOutputStream(), () -> true);
+        }
+        return tar.toString(StandardCharsets.ISO_8859_1);
     }
 
     @Test

@@ -190,6 +190,33 @@ class RepositoryTest {
         }
     }
 
+    /** Returns how often listing and pruning so many backups calls the storage. */
+    private int callsToListAndPrune(int backups) throws IOException {
+        for (int i = names().size(); i < backups; i++) {
+            disk[i % UNITS]++;
+            backUp(open());
+        }
+        List<String> calls = new ArrayList<>();
+        Repository repository =
+                open(
+                        () -> now,
+                        (method, real) -> {
+                            calls.add(method);
+                            return real.call();
+                        });
+        assertThat(repository.list()).hasSize(backups);
+        prune(repository, backups / 2);
+        assertThat(names()).hasSize(backups / 2);
+        assertThat(calls).as("each lists the whole place").filteredOn("list"::equals).hasSize(2);
+        return calls.size();
+    }
+
+    @Test
+    void tenTimesTheBackups_takeAtMostTenTimesTheReads() throws IOException {
+        int few = callsToListAndPrune(6);
+        assertThat(callsToListAndPrune(60)).isLessThanOrEqualTo(10 * few);
+    }
+
     private void assertRestores(String name) throws IOException {
         try (Repository repository = open()) {
             StreamReader reader =
