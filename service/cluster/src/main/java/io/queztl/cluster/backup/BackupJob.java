@@ -86,9 +86,14 @@ final class BackupJob implements Pulse {
 
     @Override
     public void beat() throws IOException {
+        idle();
+        lastBeat = System.nanoTime();
+    }
+
+    @Override
+    public void idle() throws IOException {
         if (cancelled) {
             throw new InterruptedIOException("it was cancelled");
         }
-        lastBeat = System.nanoTime();
     }
 }

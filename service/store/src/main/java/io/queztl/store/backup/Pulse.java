@@ -7,4 +7,9 @@ import java.io.IOException;
 public interface Pulse {
     /** Throws if the work is to end. */
     void beat() throws IOException;
+
+    /** Is called instead while the work only waits. */
+    default void idle() throws IOException {
+        beat();
+    }
 }

@@ -4,6 +4,7 @@ import io.queztl.api.backup.BackupPlace;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostProgram;
 import io.queztl.linux.ForeignErrors;
+import io.queztl.linux.Log;
 import io.queztl.linux.Redaction;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -17,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Runs the program restic, 0.14 or later, on one repository. */
@@ -26,6 +28,9 @@ final class Restic {
 
     private static final Duration LOCK_POLL = Duration.ofSeconds(2);
     private static final int MAX_MESSAGE = 400;
+
+    /** More than restic reads and writes while it only waits or retries. */
+    private static final long PROGRESS_BYTES = 64 << 10;
 
     private final Home home;
     private final Path work;
@@ -69,6 +74,7 @@ final class Restic {
      */
     Path run(Duration limit, @Nullable Path input, List<String> arguments) throws IOException {
         long end = System.nanoTime() + Math.min(LOCK_WAIT.toNanos(), limit.toNanos());
+        pulse.beat();
         try {
             while (attempt(limit, input, arguments) instanceof String failure) {
                 IOException e =
@@ -81,6 +87,7 @@ final class Restic {
                 attempt(limit, null, List.of("unlock")); // removes only the locks of dead processes
                 Thread.sleep(LOCK_POLL);
             }
+            pulse.beat();
             return work.resolve("output");
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -96,7 +103,7 @@ final class Restic {
     /** Returns why the command has failed; null if it has not. */
     private @Nullable String attempt(Duration limit, @Nullable Path input, List<String> arguments)
             throws IOException, InterruptedException {
-        pulse.beat();
+        pulse.idle();
         List<String> command = new ArrayList<>(List.of("restic", "--quiet"));
         command.addAll(arguments);
         Process process =
@@ -107,8 +114,15 @@ final class Restic {
                         .redirectError(work.resolve("errors").toFile())
                         .start();
         try {
+            long reported = 0;
             for (long seconds = 0; !process.waitFor(1, TimeUnit.SECONDS); seconds++) {
-                pulse.beat();
+                long bytes = transferred(process);
+                if (bytes < 0 || bytes - reported >= PROGRESS_BYTES) {
+                    reported = bytes;
+                    pulse.beat();
+                } else {
+                    pulse.idle();
+                }
                 if (seconds > limit.toSeconds()) {
                     return "no result after %d minutes; %s".formatted(limit.toMinutes(), errors());
                 }
@@ -116,6 +130,28 @@ final class Restic {
             return process.exitValue() == 0 ? null : errors();
         } finally {
             process.destroyForcibly();
+        }
+    }
+
+    /**
+     * Returns how much a program and its descendants have read and written (proc_pid_io(5)); -1 if
+     * that is unknown.
+     */
+    private static long transferred(Process process) {
+        long bytes = 0;
+        try {
+            for (ProcessHandle each :
+                    Stream.concat(Stream.of(process.toHandle()), process.descendants()).toList()) {
+                for (String line : Files.readAllLines(Path.of("/proc/" + each.pid(), "io"))) {
+                    if (line.matches("[rw]char: \\d+")) {
+                        bytes += Long.parseLong(line.substring("rchar: ".length()));
+                    }
+                }
+            }
+            return bytes;
+        } catch (IOException e) {
+            Log.debug(Restic.class, "the progress of restic", e);
+            return -1;
         }
     }
 
