@@ -47,7 +47,12 @@ class ResticTest {
         Path program = Files.writeString(folder.resolve("restic"), "#!/bin/sh\n" + script + "\n");
         Files.setPosixFilePermissions(program, PosixFilePermissions.fromString("rwx------"));
         Home home = new Home(Map.of("PATH", folder + ":/usr/bin:/bin"));
-        new Restic(new BackupPlace("restic:/none", Map.of()), home, folder, true, new Watcher(waits))
+        new Restic(
+                        new BackupPlace("restic:/none", Map.of()),
+                        home,
+                        folder,
+                        true,
+                        new Watcher(waits))
                 .run(Duration.ofMinutes(5), null, List.of("prune"));
     }
 

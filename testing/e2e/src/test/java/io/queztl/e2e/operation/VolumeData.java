@@ -1,0 +1,92 @@
+package io.queztl.e2e.operation;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.util.Arrays;
+
+/**
+ * A value of a {@link Volume} as bytes: its number on many lines. They are in a file of a folder,
+ * or in the first sector of a disk, which ext4 does not use. A folder also has a file that never
+ * changes, so that backups share data.
+ */
+final class VolumeData {
+    /** What {@link #read} returns for data that is missing, or that no write has made. */
+    static final long BROKEN = -1;
+
+    private static final int FILE_BYTES = 40_000;
+    private static final int SECTOR_BYTES = 512;
+
+    private VolumeData() {}
+
+    private static byte[] bytes(long value, boolean disk) {
+        int size = disk ? SECTOR_BYTES : FILE_BYTES;
+        return Arrays.copyOf((value + "\n").repeat(size).getBytes(StandardCharsets.US_ASCII), size);
+    }
+
+    private static Path folder(Host host, String volume) {
+        return host.reach("data/queztl/volumes/" + volume + "/_data");
+    }
+
+    /** Writes a value durably, as a program of the host. */
+    static void write(Host host, String volume, boolean disk, long value) throws IOException {
+        Path folder = folder(host, volume);
+        if (disk) {
+            Files.write(
+                    folder.resolve("disk.raw"),
+                    bytes(value, true),
+                    StandardOpenOption.WRITE,
+                    StandardOpenOption.SYNC);
+            return;
+        }
+        if (!Files.exists(folder.resolve("constant"))) {
+            replace(folder.resolve("constant"), bytes(0, false));
+        }
+        replace(folder.resolve("value"), bytes(value, false));
+    }
+
+    private static void replace(Path file, byte[] bytes) throws IOException {
+        Path draft = file.resolveSibling("new");
+        Files.deleteIfExists(draft);
+        Files.write(draft, bytes, StandardOpenOption.CREATE_NEW, StandardOpenOption.SYNC);
+        Files.move(draft, file, StandardCopyOption.ATOMIC_MOVE);
+        try (FileChannel folder = FileChannel.open(file.getParent())) {
+            folder.force(true);
+        }
+    }
+
+    /** Returns a script with which a Linux guest does the same. */
+    static String script(String tag, boolean disk, long value) {
+        return disk
+                ? ("disk=$(grep ' /%s ' /proc/mounts) && yes %d | head -c %d"
+                                + " | dd of=${disk%%%% *} conv=fsync")
+                        .formatted(tag, value, SECTOR_BYTES)
+                : ("cd /%s && yes %d | head -c %d | dd of=new conv=fsync"
+                                + " && mv new value && sync .")
+                        .formatted(tag, value, FILE_BYTES);
+    }
+
+    /** Returns the value that a volume of a host has. */
+    static long read(Host host, String volume, boolean disk) {
+        Path folder = folder(host, volume);
+        try (InputStream in = Files.newInputStream(folder.resolve(disk ? "disk.raw" : "value"))) {
+            byte[] found = in.readNBytes(disk ? SECTOR_BYTES : 2 * FILE_BYTES);
+            long value =
+                    Long.parseLong(new String(found, StandardCharsets.US_ASCII).split("\n", 2)[0]);
+            boolean whole =
+                    Arrays.equals(found, bytes(value, disk))
+                            && (disk
+                                    || Arrays.equals(
+                                            Files.readAllBytes(folder.resolve("constant")),
+                                            bytes(0, false)));
+            return whole ? value : BROKEN;
+        } catch (IOException | NumberFormatException e) {
+            return BROKEN;
+        }
+    }
+}
