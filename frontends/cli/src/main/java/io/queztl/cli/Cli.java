@@ -201,6 +201,9 @@ public final class Cli extends CommandGroup {
     /** Building the options of all commands takes a quarter of a second, so one is preferred. */
     private static List<String> neededCommands(String... arguments) {
         List<String> all = CommandList.names();
+        if (List.of(arguments).equals(List.of("--version"))) {
+            return List.of();
+        }
         // The training run builds all, so that the AOT cache has their classes.
         boolean one =
                 arguments.length > 0 && all.contains(arguments[0]) && !AotTraining.isRecording();
