@@ -23,11 +23,15 @@ final class Capacity {
     private static final int INTERVALS_UNTIL_STALE = 120;
     private static final int INTERVALS_WHILE_STARTING = 4;
 
+    /** Reading the control groups' files is most of what this thread costs. */
+    private static final int INTERVALS_FOR_MEMORY = 4;
+
     private final LocalNode local;
     private final VmShares shares;
     private volatile NodeHealth health;
     private List<VmInfo> vms = List.of();
     private @Nullable FileTime sockets;
+    private UsableMemory memory = UsableMemory.measure();
     private int intervalsLeft;
     private int ownCpus;
 
@@ -56,13 +60,16 @@ final class Capacity {
             boolean starting = vms.stream().anyMatch(vm -> vm.cpus() == null);
             intervalsLeft = starting ? INTERVALS_WHILE_STARTING : INTERVALS_UNTIL_STALE;
         }
+        // Both counts start at a multiple, so a change of the VMs measures at once.
+        if (intervalsLeft % INTERVALS_FOR_MEMORY == 0) {
+            memory = UsableMemory.measure();
+        }
         health = measure();
         Thread.sleep(INTERVAL);
         return true;
     }
 
     private NodeHealth measure() {
-        UsableMemory memory = UsableMemory.measure();
         return new NodeHealth(
                 QueztlVersion.TEXT,
                 Runtime.getRuntime().availableProcessors(),
