@@ -140,7 +140,11 @@ scripts/deps.sh "$packages" || installed=false
 wait $!
 $installed || [ "${CI:-}" != true ]
 
-rm -rf ./*/*/target/surefire-reports* target/test-package.tar.gz
+rm -rf ./*/*/target/surefire-reports*
+# The tests build the package again if it is missing.
+package=target/test-package.tar.gz
+[ ! -f $package ] || [ -z "$(find target/dist/.checksum queztl scripts deploy docs licenses LICENSE ./*.md \
+    -newer $package -print -quit 2>&1)" ] || rm $package
 status=0
 if [ "$set" = first ] && [ -z "$names" ] && ! $own_modules; then
     train </dev/null >target/train.log 2>&1 &
