@@ -66,7 +66,7 @@ class ControlTest extends OwnFoldersFixture {
 
     @Test
     void balloon_isShownAndChanged() throws Exception {
-        String kernel = TinyKernel.LOOP.write(folder).toString();
+        String kernel = TinyKernel.HALT.write(folder).toString();
         String[] line = {"run", "--name=b", "-m=64M", "--balloon=0", "--kernel=" + kernel};
         Process vm = own.builder(line).start();
         try {

@@ -76,7 +76,7 @@ class LaunchProtocolTest extends OwnFoldersFixture {
 
     @Test
     void specFromAPipe_startsDetached_inARunnerWithoutPicocli() throws Exception {
-        String kernel = "--kernel=" + TinyKernel.LOOP.write(folder);
+        String kernel = "--kernel=" + TinyKernel.HALT.write(folder);
         String spec = own.done("run", "--print-spec", "--name=a", "-m=16M", "-p=80", kernel);
 
         String output = logClasses(WITHOUT_CACHE, spec, "run", "-d", "--spec", "/dev/stdin");
@@ -99,7 +99,7 @@ class LaunchProtocolTest extends OwnFoldersFixture {
     @Test
     void runner_takesItsClassesFromTheLaunchersAotCache() throws Exception {
         Prerequisites.require(!Queztl.LAUNCHER.aot().equals("off"), "an AOT cache");
-        String kernel = "--kernel=" + TinyKernel.LOOP.write(folder);
+        String kernel = "--kernel=" + TinyKernel.HALT.write(folder);
 
         logClasses(Queztl.LAUNCHER, "", "run", "-d", "-m=16M", kernel);
 

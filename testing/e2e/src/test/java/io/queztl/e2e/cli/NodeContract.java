@@ -101,7 +101,7 @@ public abstract class NodeContract {
 
     @Test
     void create_choosesFreeNamesAndRefusesWhatItCannotApply() throws Exception {
-        VmDefinition unnamed = tiny(TinyKernel.LOOP, null);
+        VmDefinition unnamed = tiny(TinyKernel.HALT, null);
         String first = node().create(unnamed).name();
         String second = node().create(unnamed).name();
 
@@ -140,8 +140,8 @@ public abstract class NodeContract {
 
     @Test
     void updateOfAStoppedVm_changesAllThatIsGivenOrNothing() throws Exception {
-        node().create(tiny(TinyKernel.LOOP, "a"));
-        node().create(tiny(TinyKernel.LOOP, "taken"));
+        node().create(tiny(TinyKernel.HALT, "a"));
+        node().create(tiny(TinyKernel.HALT, "taken"));
         VmDefinition before = node().inspect("a").definition();
         VmUpdate change =
                 VmUpdate.NONE
@@ -235,7 +235,7 @@ public abstract class NodeContract {
 
         assertThat(node().resolve(name)).isEqualTo(new VmRef(null, name));
         assertThat(otherNode().find(name)).isNull();
-        assertFails(ErrorCode.CONFLICT, name, () -> node().create(tiny(TinyKernel.LOOP, name)));
+        assertFails(ErrorCode.CONFLICT, name, () -> node().create(tiny(TinyKernel.HALT, name)));
         assertFails(ErrorCode.NOT_FOUND, "not persistent", () -> node().start(name, QUIET));
         node().remove(name, true);
         assertThat(node().list(true)).isEmpty();

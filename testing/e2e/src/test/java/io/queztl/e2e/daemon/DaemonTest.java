@@ -72,7 +72,7 @@ class DaemonTest extends OwnFoldersFixture {
     @Test
     @Journey("the REST API")
     void vm_livesAsLongAsItIsWanted() throws Exception {
-        JsonNode made = api.done("POST", "/v1/vms?wait=600", vm("a", TinyKernel.LOOP, ""));
+        JsonNode made = api.done("POST", "/v1/vms?wait=600", vm("a", TinyKernel.HALT, ""));
         assertThat(made.path("state").asString()).isEqualTo("done");
         String id = made.path("result").path("id").asString();
         assertThat(api.done("GET", "/v1/vms").path(0).path("name").asString()).isEqualTo("a");
@@ -112,7 +112,7 @@ class DaemonTest extends OwnFoldersFixture {
     @Test
     @LongTest
     void vm_findsItsFilesFromAnywhere() throws Exception {
-        Path kernel = TinyKernel.LOOP.write(folder);
+        Path kernel = TinyKernel.HALT.write(folder);
         Path place = Files.createDirectory(folder.resolve("place"));
         Files.move(kernel, place.resolve("k"));
         Process run =
@@ -134,7 +134,7 @@ class DaemonTest extends OwnFoldersFixture {
 
     @Test
     void outputOfAQuietVm_isLetGoWithItsReader() throws Exception {
-        api.done("POST", "/v1/vms?wait=600", vm("a", TinyKernel.LOOP, ""));
+        api.done("POST", "/v1/vms?wait=600", vm("a", TinyKernel.HALT, ""));
         try (Socket reader = api.connect("/v1/vms/a/logs?follow=true")) {
             assertThat(reader.getInputStream().readNBytes(15))
                     .asString()
@@ -165,7 +165,7 @@ class DaemonTest extends OwnFoldersFixture {
 
     @Test
     void sameRequest_makesOneVm() throws Exception {
-        String body = vm("a", TinyKernel.LOOP, "\"start\":false,");
+        String body = vm("a", TinyKernel.HALT, "\"start\":false,");
         Map<String, String> key = Map.of("Idempotency-Key", "k1");
         HttpResponse<String> first = api.ask("POST", "/v1/vms", body, key);
         assertThat(first.statusCode()).isEqualTo(201);

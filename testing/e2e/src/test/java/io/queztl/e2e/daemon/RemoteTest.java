@@ -117,7 +117,7 @@ class RemoteTest extends OwnFoldersFixture {
         Files.delete(archive);
         laptop.done(
                 "--remote admin run -d --name tied -m 16M --kernel "
-                        + TinyKernel.LOOP.write(folder));
+                        + TinyKernel.HALT.write(folder));
         laptop.done("--remote admin snapshot tied tied");
         laptop.done("--remote admin rm -f tied");
         laptop.done("--remote admin snapshot export tied " + archive);
@@ -176,7 +176,7 @@ class RemoteTest extends OwnFoldersFixture {
 
     /** No new or renamed VM of an operator's takes the place of one that only an admin changes. */
     private void takeNames(Laptop laptop) throws Exception {
-        String tiny = " -m 16M --kernel " + TinyKernel.LOOP.write(folder);
+        String tiny = " -m 16M --kernel " + TinyKernel.HALT.write(folder);
         laptop.done(
                 "--remote admin run -d --name web-1 --label %s=web".formatted(ForkOptions.LABEL)
                         + tiny);

@@ -20,7 +20,7 @@ class WebFormsTest extends OwnFoldersFixture {
                 "-d",
                 "--name=a-vm-with-a-rather-long-name",
                 "--memory=16M",
-                "--kernel=" + TinyKernel.LOOP.write(folder));
+                "--kernel=" + TinyKernel.HALT.write(folder));
         try (Browser browser = Browser.start(folder)) {
             browser.open(url.substring(0, url.indexOf('#')));
             browser.await("document.querySelector('h1').textContent === 'No token'");

@@ -141,7 +141,7 @@ class RestoredVmTest extends OwnFoldersFixture {
     }
 
     private void runTiny(String name, String option) throws Exception {
-        Path kernel = TinyKernel.LOOP.write(folder);
+        Path kernel = TinyKernel.HALT.write(folder);
         own.done("run", "-d", "--name=" + name, "-m=16M", option, "--kernel=" + kernel);
     }
 
@@ -149,7 +149,7 @@ class RestoredVmTest extends OwnFoldersFixture {
     @LongTest
     void restore_keepsAFreePort_replacesABusyOne_andTakesPublish() throws Exception {
         int port = freePort();
-        Path kernel = TinyKernel.LOOP.write(folder);
+        Path kernel = TinyKernel.HALT.write(folder);
         own.done("run", "-d", "--name=a", "--net=user", "-p=" + port + ":80", "--kernel=" + kernel);
         own.done("snapshot", "a", "s");
 

@@ -19,7 +19,7 @@ class SnapshotFilesTest extends OwnFoldersFixture {
     /** A guest that does nothing, with a disk, saved as {@code s}. */
     @BeforeEach
     void save() throws Exception {
-        Path kernel = TinyKernel.LOOP.write(folder);
+        Path kernel = TinyKernel.HALT.write(folder);
         String disk = folder.resolve("disk.qcow2").toString();
         own.done("image", "create", disk, "1M");
         own.done("run", "-d", "--name=a", "--memory=16M", "--disk=" + disk, "--kernel=" + kernel);
@@ -88,7 +88,7 @@ class SnapshotFilesTest extends OwnFoldersFixture {
 
     @Test
     void importOfWhatHasTheHostsFolders_mustBeAllowed() throws Exception {
-        Path kernel = TinyKernel.LOOP.write(folder);
+        Path kernel = TinyKernel.HALT.write(folder);
         String share = "--share=" + folder + ":x";
         own.done("run", "-d", "--name=c", "--memory=16M", share, "--kernel=" + kernel);
         own.done("snapshot", "c", "c");

@@ -14,6 +14,8 @@ import java.util.HexFormat;
 public enum TinyKernel {
     /** Prints "Hi" on COM1 and sleeps for good. */
     PRINT_AND_HALT("66baf803 b048 ee b069 ee b00a ee f4 ebfd"),
+    /** Sleeps for good: a running VM that costs no CPU time. */
+    HALT("f4 ebfd"),
     /** Switches itself off: S5 through PM1a control. */
     POWER_OFF("66ba0406 66b80034 66ef f4 ebfd"),
     /** Full reset through port 0xcf9. */
