@@ -29,7 +29,6 @@ import io.queztl.store.cluster.LeaseFile;
 import io.queztl.store.vm.AsideStore;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
-import io.queztl.testkit.LongTest;
 import io.queztl.testkit.TestCeph;
 import io.queztl.vmm.migration.MigrationStep;
 import java.io.IOException;
@@ -197,7 +196,6 @@ class DataLossTest {
     }
 
     @Test
-    @LongTest
     void killedNode_losesOnlyWhatTheCheckpointLacks_andKeepsThatForItsUser() throws Exception {
         Node api = cluster.api(other);
         OwnFolders user = cluster.on(other);
@@ -381,7 +379,6 @@ class DataLossTest {
     }
 
     @Test
-    @LongTest
     void migration_takesTheLeaseAlong_andATargetThatHangsIsFenced() throws Exception {
         String boot = shell(own, BOOT_ID);
         cluster.on(own).done("migrate", DB, "node" + other);
