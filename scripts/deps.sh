@@ -225,6 +225,9 @@ if [[ $groups == *' rest '* ]]; then
     } &
     trap wait EXIT
 fi
+if [[ $groups == *' long '* ]]; then
+    install_from_conda minio minio minio-server
+fi
 find_missing
 [ ${#missing[@]} -eq 0 ] || install_from_apt
 if [[ $groups == *' rest '* ]] && ! unpack_promtool; then

@@ -10,7 +10,7 @@ import java.nio.file.Path;
 import java.util.List;
 
 /** buildx and a current Compose, which {@code ./dev deps} provides. */
-final class DockerPlugins {
+public final class DockerPlugins {
     /** conda-forge's buildx reports no version, and its clients then take it for too old. */
     private static final String PLUGIN =
             """
@@ -22,7 +22,7 @@ final class DockerPlugins {
     private DockerPlugins() {}
 
     /** Gives them to the client of a {@link DockerFixture} with this folder. */
-    static void install(Path folder) throws IOException {
+    public static void install(Path folder) throws IOException {
         Path plugins = Files.createDirectories(folder.resolve("config/cli-plugins"));
         for (String name : List.of("docker-buildx", "docker-compose")) {
             Path program = Launcher.ROOT.resolve("target/docker-plugins/bin").resolve(name);
