@@ -243,7 +243,7 @@ class DataLossTest {
         user.done("rm", "-f", "junk");
         user.done("start", "idle");
         StoredVm idle = stored(cluster.awaitRunning("idle", other, third), "idle");
-        assertThat(idle.folder().resolve("attached/disk0.raw")).hasSameBinaryContentAs(disk);
+        assertThat(idle.folder().resolve("attached/disk1.raw")).hasSameBinaryContentAs(disk);
         assertThat(
                         Api.ofWebConsole(user.done("web").strip())
                                 .ask("GET", "/metrics", null, Map.of())
