@@ -104,7 +104,7 @@ class ComposeBackupTest extends BackupFixture {
             assertThat(page("/orders")).isEqualTo("tea");
 
             String containers = docker("uploads", "compose ps -q");
-            docker("uploads", "compose up -d --wait --pull never");
+            docker("uploads", "compose up -d --wait --pull never --no-recreate");
             assertThat(docker("uploads", "compose ps -q")).hasLineCount(3).isEqualTo(containers);
         }
     }
