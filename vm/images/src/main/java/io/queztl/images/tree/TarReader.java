@@ -168,7 +168,11 @@ public final class TarReader {
             sparse(path, node, size - (read[0] + BLOCK - 1 & -BLOCK), own);
         } else {
             entries.file(path, node, in, size);
-            skip(-size & (BLOCK - 1));
+            // umoci 0.4's 'insert' ends a layer without this padding, and other engines accept
+            // that.
+            if (size % BLOCK != 0 && in.read() >= 0) {
+                skip((-size & (BLOCK - 1)) - 1);
+            }
         }
     }
 

@@ -214,6 +214,16 @@ class FileTreeTest {
     }
 
     @Test
+    void archiveThatEndsWithItsLastFile_isRead_butNoShorterOne() throws Exception {
+        byte[] whole = new Layer().file("f", "text").bytes();
+        int end = new String(whole, StandardCharsets.ISO_8859_1).indexOf("text") + 4;
+        assertThatThrownBy(() -> apply(Arrays.copyOf(whole, end - 1)))
+                .hasMessageContaining("middle of a file");
+        apply(Arrays.copyOf(whole, end));
+        assertThat(text("f")).isEqualTo("text");
+    }
+
+    @Test
     void hostileEntries_areRefused() throws Exception {
         assertThatThrownBy(() -> apply(new Layer().link("a", "b").link("b", "a").file("a/x", "")))
                 .hasMessageContaining("form a loop");
