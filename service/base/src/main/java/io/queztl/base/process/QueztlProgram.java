@@ -40,9 +40,10 @@ public final class QueztlProgram {
     private static final String DAEMON_MODULE = "--add-modules=io.queztl.daemon";
 
     /**
-     * For the daemon and the link; the script gives them to commands without a guest, too. With the options that suit guests'
-     * code, C2 took a third of a member's CPU time. So it waits longer, except for the callers of
-     * the intrinsics of AES-GCM: only its code uses the CPU's AES instructions.
+     * For the daemon and the link; the script gives them to commands without a guest, too. With the
+     * options that suit guests' code, C2 took a third of a member's CPU time. So it waits longer,
+     * except for the callers of the intrinsics of AES-GCM: only its code uses the CPU's AES
+     * instructions.
      */
     private static final List<String> SERVICE_OPTIONS =
             List.of(
