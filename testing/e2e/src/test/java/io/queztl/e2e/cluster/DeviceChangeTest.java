@@ -186,7 +186,9 @@ class DeviceChangeTest extends ClusterFixture {
         int port = Tool.freePort();
         node(1).done("volume", "create", "--disk", "--size", "32M", "changed");
         first().networks().create(NetworkRequest.named("changed"));
-        run("--net", "none", "-v", "changed:/old");
+        // A verbose guest is not cached, so it lacks the network's driver until the host sends it.
+        run("--verbose", "--net", "none", "-v", "changed:/old");
+        assertThat(shell("vm", "ls /sys/module")).doesNotContain("virtio_net");
         shell("vm", "echo volume >/old/file; cd /old; sleep 9999 >/dev/null 2>&1 & echo $! >/pid");
         assertThatThrownBy(() -> remove("vm", NONE.withVolumes("/old")))
                 .hasMessageContaining("/old is in use");
