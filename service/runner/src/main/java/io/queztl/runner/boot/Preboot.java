@@ -69,8 +69,8 @@ public final class Preboot {
             boolean later =
                     switch (device) {
                         case AgentConfig _, DiskConfig _, ShareConfig _ -> true;
-                        // The driver reads MAC and MTU when it is loaded, so a cached guest would
-                        // have those of another VM.
+                        // The driver reads MAC and MTU when it is loaded, so a cached Debian or
+                        // distribution would have those of another VM.
                         case NetConfig net ->
                                 net.link() instanceof NetConfig.UserLink
                                         && net.mac() == null

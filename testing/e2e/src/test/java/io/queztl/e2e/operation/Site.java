@@ -16,7 +16,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumMap;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -84,7 +83,7 @@ final class Site implements AutoCloseable {
 
     private void install(List<Launcher> launchers, Set<Place> places) throws Exception {
         shell("gcc -shared -fPIC -o clock.so '%s/shifted-clock.c'", SuiteGuest.SUITES);
-        TinyKernel.write(reach(kernel()), HexFormat.of().parseHex("f4ebfd")); // halts
+        Files.move(TinyKernel.HALT.write(reach(folder)), reach(kernel()));
         for (Launcher launcher : launchers) {
             Host host = new Host(this, hosts.size() + 1, launcher);
             hosts.add(host);
