@@ -58,6 +58,7 @@ public final class Endpoint implements AutoCloseable {
     private final AtomicLong dropped = new AtomicLong();
     private final HeldPackets held = new HeldPackets(dropped::incrementAndGet);
     private final Roster<PortMesh.Peer> others;
+    private final Members members;
     private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
 
     /** The peers that have been sent this VM's claim; the lock of sending it. */
@@ -88,6 +89,7 @@ public final class Endpoint implements AutoCloseable {
         this.presence = presence;
         inside = self.address();
         others = new Roster<>(network);
+        members = new Members(others);
         mesh = new PortMesh(folder, port, HELLO, "queztl-network", new Others());
     }
 
@@ -209,11 +211,27 @@ public final class Endpoint implements AutoCloseable {
     // ---- names
 
     /** Replaces one of this VM's names and notifies the other members. */
-    public void rename(String before, String name) {
+    public synchronized void rename(String before, String name) {
         List<String> names = new ArrayList<>(self.names());
         names.replaceAll(each -> each.equalsIgnoreCase(before) ? name : each);
-        self = new NetworkMember(self.address(), names, self.extra());
+        self = new NetworkMember(self.address(), names, self.extra(), self.ports());
         announce();
+    }
+
+    /** Replaces this VM's published ports and notifies the other members. */
+    synchronized void publish(List<Integer> ports) {
+        if (!ports.equals(self.ports()) && presence != Notice.Kind.LEAVING) {
+            self = new NetworkMember(self.address(), self.names(), self.extra(), ports);
+            announce();
+        }
+    }
+
+    /** Whether a member on this host, this VM included, publishes a port. */
+    boolean isPublished(int port) {
+        return self.ports().contains(port)
+                || others.heldBy(members::isVm).stream()
+                        .anyMatch(claim ->
+                                claim.isPresent() && claim.member().ports().contains(port));
     }
 
     private void announce() {
@@ -574,7 +592,6 @@ public final class Endpoint implements AutoCloseable {
     // ---- the others
 
     private final class Others implements PortMesh.Owner {
-        private final Members members = new Members(others);
 
         @Override
         public void joined(PortMesh.Peer peer) {

@@ -1,5 +1,6 @@
 package io.queztl.devices.net;
 
+import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -8,6 +9,7 @@ import org.jspecify.annotations.Nullable;
 /** All named networks that a VM is in, by whichever interface: what it can ask for by name. */
 public final class Endpoints {
     private final List<Endpoint> all = new CopyOnWriteArrayList<>();
+    private volatile List<Integer> ports = List.of();
 
     /** Those that there are now. */
     public List<Endpoint> all() {
@@ -17,6 +19,33 @@ public final class Endpoints {
     /** Adds one. */
     public void add(Endpoint endpoint) {
         all.add(endpoint);
+        endpoint.publish(ports);
+    }
+
+    /** Tells the other VMs on which TCP ports of the host's 127.0.0.1 this one is published. */
+    public void publish(List<PublishedPort> published) {
+        ports =
+                published.stream()
+                        .filter(Endpoints::isOnLoopback)
+                        .map(port -> port.host().getPort())
+                        .toList();
+        all.forEach(each -> each.publish(ports));
+    }
+
+    private static boolean isOnLoopback(PublishedPort port) {
+        InetAddress address = port.host().getAddress();
+        return !port.udp()
+                && (address.isAnyLocalAddress() || address.equals(IpAddress.LOOPBACK_V4.inet()));
+    }
+
+    /** Whether a VM of this host, in one of the networks, publishes a TCP port. */
+    public boolean isPublished(int port) {
+        for (Endpoint each : all) {
+            if (each.isPublished(port)) {
+                return true;
+            }
+        }
+        return false;
     }
 
     /** Takes one away. */

@@ -4,6 +4,7 @@ import io.queztl.devices.net.PortMesh.Peer;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * The other members of a network as an {@link Endpoint} knows them: one behind each VM's
@@ -14,7 +15,7 @@ import java.util.Set;
  */
 final class Members {
     private final Roster<Peer> roster;
-    private final Set<Peer> links = new HashSet<>();
+    private final Set<Peer> links = ConcurrentHashMap.newKeySet();
     private final Set<Peer> deadLinks = new HashSet<>();
 
     Members(Roster<Peer> roster) {
@@ -47,6 +48,11 @@ final class Members {
                 }
             }
         }
+    }
+
+    /** Whether a peer is a VM of this host. Any thread may call this. */
+    boolean isVm(Peer peer) {
+        return !links.contains(peer);
     }
 
     /** A peer's connection has ended. */

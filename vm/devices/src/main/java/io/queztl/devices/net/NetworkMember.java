@@ -16,8 +16,10 @@ import org.jspecify.annotations.Nullable;
  * @param address that no other has
  * @param names by which the others find it, in small letters; its own name first
  * @param extra its IPv6 and link-local addresses
+ * @param ports the TCP ports that it publishes on its host, as many as fit beside the names
  */
-public record NetworkMember(int address, List<String> names, List<IpAddress> extra) {
+public record NetworkMember(
+        int address, List<String> names, List<IpAddress> extra, List<Integer> ports) {
     /** What a VM can be called there. */
     public static final Pattern NAME = Pattern.compile("[A-Za-z0-9_][A-Za-z0-9_.-]{0,252}");
 
@@ -25,6 +27,11 @@ public record NetworkMember(int address, List<String> names, List<IpAddress> ext
     private static final String EXTRA = "_address.";
 
     private static final Pattern EXTRA_WORD = Pattern.compile("_address\\.[0-9a-f]{32}");
+
+    /** Likewise a published port. */
+    private static final String PORT = "_port.";
+
+    private static final Pattern PORT_WORD = Pattern.compile("_port\\.[0-9]{1,5}");
     private static final int MAX_NAMES = 64;
     private static final int ETHER_TYPE = 0x88b5;
     private static final int TYPE_AT = NetworkBackend.HEADER_BYTES + 12;
@@ -41,11 +48,19 @@ public record NetworkMember(int address, List<String> names, List<IpAddress> ext
         if (names.size() + extra.size() > MAX_NAMES) {
             throw new IllegalArgumentException("a VM has more than %d names".formatted(MAX_NAMES));
         }
+        ports = ports.stream().distinct().limit(MAX_NAMES - names.size() - extra.size()).toList();
         for (String name : names) {
-            if (!NAME.matcher(name).matches() || EXTRA_WORD.matcher(name).matches()) {
+            if (!NAME.matcher(name).matches()
+                    || EXTRA_WORD.matcher(name).matches()
+                    || PORT_WORD.matcher(name).matches()) {
                 throw new IllegalArgumentException("invalid network alias '%s'".formatted(name));
             }
         }
+    }
+
+    /** Creates one without published ports. */
+    public NetworkMember(int address, List<String> names, List<IpAddress> extra) {
+        this(address, names, extra, List.of());
     }
 
     /** Creates one without extra addresses. */
@@ -57,6 +72,7 @@ public record NetworkMember(int address, List<String> names, List<IpAddress> ext
     static NetworkMember ofWords(int address, List<String> words) {
         List<String> names = new ArrayList<>();
         List<IpAddress> extra = new ArrayList<>();
+        List<Integer> ports = new ArrayList<>();
         for (String word : words) {
             if (EXTRA_WORD.matcher(word).matches()) {
                 extra.add(
@@ -64,14 +80,16 @@ public record NetworkMember(int address, List<String> names, List<IpAddress> ext
                                 ByteBuffer.wrap(
                                         HexFormat.of().parseHex(word.substring(EXTRA.length()))),
                                 0));
+            } else if (PORT_WORD.matcher(word).matches()) {
+                ports.add(Integer.valueOf(word.substring(PORT.length())));
             } else {
                 names.add(word);
             }
         }
-        return new NetworkMember(address, names, extra);
+        return new NetworkMember(address, names, extra, ports);
     }
 
-    /** Its names and extra addresses, as they are transmitted. */
+    /** Its names, extra addresses and ports, as they are transmitted. */
     List<String> words() {
         List<String> words = new ArrayList<>(names);
         for (IpAddress each : extra) {
@@ -80,6 +98,7 @@ public record NetworkMember(int address, List<String> names, List<IpAddress> ext
                             + HexFormat.of().toHexDigits(each.high())
                             + HexFormat.of().toHexDigits(each.low()));
         }
+        ports.forEach(port -> words.add(PORT + port));
         return words;
     }
 

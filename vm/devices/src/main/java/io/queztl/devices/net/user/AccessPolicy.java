@@ -117,6 +117,17 @@ final class AccessPolicy {
         hostPorts = Map.copyOf(ports);
     }
 
+    /** Like {@link #target}; the gateway also leads to the ports that its networks' VMs publish. */
+    @Nullable InetSocketAddress tcpTarget(IpAddress to, int port) {
+        InetSocketAddress target = target(to, port);
+        return target == null
+                        && addresses.isGateway(to)
+                        && !destinations.restrict()
+                        && networks.isPublished(port)
+                ? new InetSocketAddress(IpAddress.LOOPBACK_V4.inet(), port)
+                : target;
+    }
+
     /** Where the host connects to for the guest, or null if the guest may not go there. */
     @Nullable InetSocketAddress target(IpAddress to, int port) {
         if (port == 0) {

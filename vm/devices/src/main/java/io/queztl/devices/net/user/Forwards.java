@@ -3,6 +3,7 @@ package io.queztl.devices.net.user;
 import io.queztl.devices.net.IpAddress;
 import io.queztl.devices.net.PublishedPort;
 import io.queztl.linux.ForeignErrors;
+import io.queztl.linux.Log;
 import io.queztl.linux.PortSharing;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -12,10 +13,13 @@ import java.nio.channels.NetworkChannel;
 import java.nio.channels.SelectionKey;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
+import java.nio.channels.UnsupportedAddressTypeException;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
 
 /** The host's ports that lead into the guest. Guarded by the stack's lock. */
 final class Forwards {
@@ -29,16 +33,33 @@ final class Forwards {
         void close(boolean keepUdpClients);
     }
 
-    private record Port(PublishedPort published, NetworkChannel channel, Closer closer) {}
+    /**
+     * @param implied whether it is on ::1 only because the same port is published on 127.0.0.1
+     */
+    private record Port(
+            PublishedPort published, NetworkChannel channel, Closer closer, boolean implied) {
+        Port(PublishedPort published, NetworkChannel channel, Closer closer) {
+            this(published, channel, closer, false);
+        }
+    }
 
     private final HostLoop loop;
     private final NetworkAddresses addresses;
     private final TcpTable tcp;
+    private final Consumer<List<PublishedPort>> listener;
     private final List<Port> ports = new ArrayList<>();
     private final List<SelectionKey> held = new ArrayList<>();
     private long heldUntil;
 
-    Forwards(HostLoop loop, NetworkAddresses addresses, TcpTable tcp) {
+    /**
+     * @param listener receives the published ports after each change
+     */
+    Forwards(
+            HostLoop loop,
+            NetworkAddresses addresses,
+            TcpTable tcp,
+            Consumer<List<PublishedPort>> listener) {
+        this.listener = listener;
         this.loop = loop;
         this.addresses = addresses;
         this.tcp = tcp;
@@ -60,15 +81,13 @@ final class Forwards {
      */
     void open(List<PortForward> forwards, UdpTable udp, TcpTable.GuestLookup lookup)
             throws IOException {
-        int before = ports.size();
+        List<Port> before = List.copyOf(ports);
         try {
             for (PortForward forward : forwards) {
                 open(forward, false, udp, lookup);
             }
         } catch (IOException e) {
-            while (ports.size() > before) {
-                ports.removeLast().closer.close(false);
-            }
+            close(port -> !before.contains(port));
             throw e;
         }
     }
@@ -82,16 +101,42 @@ final class Forwards {
     PublishedPort open(
             PortForward forward, boolean shared, UdpTable udp, TcpTable.GuestLookup lookup)
             throws IOException {
+        close(port ->
+                port.implied
+                        && port.published.udp() == forward.udp()
+                        && port.published.host().equals(forward.host()));
+        Port port;
         try {
-            Port port =
-                    forward.udp()
-                            ? openUdp(forward, shared, udp, lookup)
-                            : openTcp(forward, shared);
-            ports.add(port);
-            return port.published;
+            port = listen(forward, shared, udp, lookup);
         } catch (IOException e) {
             throw unavailable(forward, e);
         }
+        ports.add(port);
+        if (forward.host().getAddress().equals(IpAddress.LOOPBACK_V4.inet())) {
+            // Some clients take "localhost" for ::1, and try nothing else.
+            InetSocketAddress other =
+                    new InetSocketAddress(
+                            IpAddress.LOOPBACK_V6.inet(), port.published.host().getPort());
+            try {
+                Port second =
+                        listen(
+                                new PortForward(forward.udp(), other, forward.guestPort()),
+                                shared,
+                                udp,
+                                lookup);
+                ports.add(new Port(second.published, second.channel, second.closer, true));
+            } catch (IOException | UnsupportedAddressTypeException e) {
+                Log.debug(Forwards.class, "a published port on ::1", e);
+            }
+        }
+        listener.accept(published());
+        return port.published;
+    }
+
+    private Port listen(
+            PortForward forward, boolean shared, UdpTable udp, TcpTable.GuestLookup lookup)
+            throws IOException {
+        return forward.udp() ? openUdp(forward, shared, udp, lookup) : openTcp(forward, shared);
     }
 
     /** Binds a port and releases it again, without accepting a client. */
@@ -131,7 +176,7 @@ final class Forwards {
      * port.
      */
     List<PublishedPort> published() {
-        return ports.stream().map(Port::published).toList();
+        return ports.stream().filter(port -> !port.implied).map(Port::published).toList();
     }
 
     /** See {@link StackMigration#sharePorts}. */
@@ -162,16 +207,21 @@ final class Forwards {
     void close(boolean keepUdpClients) {
         ports.forEach(port -> port.closer.close(keepUdpClients));
         ports.clear();
+        listener.accept(List.of());
     }
 
     /** Closes the ports that fulfil a request. TCP connections stay open. */
     void close(PortForward request) {
-        for (Port port : List.copyOf(ports)) {
-            if (port.published.serves(
-                    request.udp(), request.host().getPort(), request.guestPort())) {
-                port.closer.close(false);
-                ports.remove(port);
-            }
+        close(port ->
+                port.published.serves(
+                        request.udp(), request.host().getPort(), request.guestPort()));
+    }
+
+    private void close(Predicate<Port> chosen) {
+        for (Port port : ports.stream().filter(chosen).toList()) {
+            port.closer.close(false);
+            ports.remove(port);
+            listener.accept(published());
         }
         held.removeIf(key -> !key.isValid());
     }

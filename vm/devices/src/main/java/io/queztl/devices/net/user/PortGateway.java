@@ -79,7 +79,7 @@ public final class PortGateway implements AutoCloseable {
         udp =
                 new UdpTable(
                         loop, writer, policy, icmp, any -> addresses.gateway(), limits.udpFlows());
-        forwards = new Forwards(loop, addresses, tcp);
+        forwards = new Forwards(loop, addresses, tcp, _ -> {});
         reassembler = new Reassembler(loop);
         writer.offloads(Offloads.ALL);
         writer.receiver(

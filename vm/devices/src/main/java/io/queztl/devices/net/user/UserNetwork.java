@@ -150,7 +150,7 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
                         icmp,
                         client -> Forwards.seenAs(addresses, client),
                         limits.udpFlows());
-        forwards = new Forwards(loop, addresses, tcp);
+        forwards = new Forwards(loop, addresses, tcp, everywhere::publish);
         reassembler = new Reassembler(loop);
         boolean done = false;
         try {
@@ -185,7 +185,7 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
 
     private @Nullable InetSocketAddress tcpTarget(Flow flow) {
         boolean toDns = addresses.isDns(flow.remote()) && flow.remotePort() == DnsForwarder.PORT;
-        return toDns ? dns.resolver() : policy.target(flow.remote(), flow.remotePort());
+        return toDns ? dns.resolver() : policy.tcpTarget(flow.remote(), flow.remotePort());
     }
 
     @Override
