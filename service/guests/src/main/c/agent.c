@@ -5,21 +5,25 @@
  *   agent [-b FOLDER] [-j] [-n] [-p ROWS:COLUMNS] [-u UID:GID[:GROUP...]] [-s SETTINGS] [-t]
  *         [PROGRAM ARGUMENTS...]
  *   agent -a FOLDER BLOCK
+ *   agent -c
  *   agent -eTAG
  *   agent -f
  *   agent -g FOLDER
  *   agent -i PID
+ *   agent -m TEXT...
  *   agent -r [PATH...]
  *
  *   PROGRAM  is run at once, and its end is the agent's; without one, the agent stays.
  *   -a  sets the extended attributes of what was unpacked in FOLDER from the tar archive that
  *       standard input has from there on, in blocks of 64 KiB
  *   -b  what programs of "queztl exec" find behind those of PATH
+ *   -c  sets the date to the host's
  *   -e  raises inotify events in a shared folder for the changes that standard input lists
  *   -f  freezes the file systems on disks, prints a line, and thaws them when its input ends
  *   -g  enlarges the ext4 file system at FOLDER to the size of its disk, which is standard input
  *   -i  is an init: reaps processes, passes signals to its child PID, and ends with that
  *   -j  programs join the container of a command that another agent starts
+ *   -m  prints 256 bytes around each place where the memory of a process has one of the texts
  *   -n  PROGRAM has no input
  *   -p  PROGRAM has a terminal of its own, which the agent carries
  *   -r  relays Unix sockets at these paths, or else TCP ports, by its standard input and output
@@ -202,7 +206,7 @@ static void restored(const unsigned char *data, size_t bytes)
     if (bytes < 8) return;
     memcpy(&nanos, data, 8);
     int64_t now[2] = {nanos / 1000000000, nanos % 1000000000};
-    SYS(clock_settime, 0 /* CLOCK_REALTIME */, now);
+    if (!set_date()) SYS(clock_settime, 0 /* CLOCK_REALTIME */, now);
     int file = SYS(open, "/dev/urandom", O_WRONLY | O_CLOEXEC, 0);
     if (file < 0) return;
     SYS(write, file, data + 8, bytes - 8);
@@ -234,6 +238,10 @@ static int take_frames(void)
             farewell = 1;
         } else if (kind == RESTORED) {
             restored(data, bytes);
+            set_freezer(THAWED);
+        } else if (kind == FREEZE && bytes) {
+            payload[0] = set_freezer(data[0]);
+            if (data[0] != THAWED) send_frame(MAIN, FREEZE_DONE, 1);
         } else {
             session_frame(id, kind, data, bytes);
         }
@@ -332,6 +340,8 @@ static int begin(int count, char **words)
     while ((file = SYS(open, "/dev/null", O_RDWR, 0)) >= 0 && file <= 2);
     if (file > 2) SYS(close, file);
     if (count == 3 && same(words[1], "-g")) return grow(words[2]);
+    if (count == 2 && same(words[1], "-c")) return !set_date();
+    if (count > 2 && same(words[1], "-m")) return search_memory(words + 2, count - 2);
     if (count == 2 && same(words[1], "-f")) return freeze_file_systems();
     if (count == 2 && starts(words[1], "-e")) return replay_changes(words[1] + 2);
     if (count >= 2 && same(words[1], "-r")) return relay(words + 2, count - 2);

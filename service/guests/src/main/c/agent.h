@@ -16,6 +16,13 @@ enum from_host {
     READER_GONE, /* stream[4] */
     FAREWELL,    /* the end of the main command was heard */
     RESTORED,    /* nanoseconds[8] since 1970, then random bytes: the VM goes on from a snapshot */
+    FREEZE,      /* one of enum freezer[4] */
+};
+
+enum freezer {
+    THAWED,
+    FROZEN,
+    SUSPENDED, /* frozen, and new programs stay outside the cgroup */
 };
 
 enum from_guest {
@@ -24,6 +31,7 @@ enum from_guest {
     ERRORS,
     CONSUMED, /* bytes[8] of the input that the program has read since its start */
     ENDED,    /* status[4], bytes[8] as above */
+    FREEZE_DONE, /* success[1] */
 };
 
 #define HEADER 8
@@ -81,6 +89,7 @@ void give_up(int status) __attribute__((noreturn)); /* for the reason that was s
 void create_container(const char *settings); /* returns in its process 1; the caller stays as the keeper */
 long fork_into_container(int keeper); /* -1 for a keeper that is no child; a plain fork in other guests */
 void signal_command(int keeper, int number);
+int set_freezer(enum freezer state); /* false if there is no container */
 void write_file(const char *path, const char *text, size_t bytes);
 
 /* address.c */
@@ -109,6 +118,14 @@ int set_attributes(const char *folder, long at);
 
 /* events.c: returns the exit status. */
 int replay_changes(const char *tag);
+/* Whether a test holds for an entry of a folder whose name is a number. */
+int any_numbered(int parent, const char *path, int (*test)(int folder, const char *name));
+
+/* clock.c: false if the host's date cannot be read. */
+int set_date(void);
+
+/* search.c: returns the exit status. */
+int search_memory(char **texts, int count);
 
 /* freeze.c: returns the exit status. */
 int freeze_file_systems(void);

@@ -160,6 +160,19 @@ void create_container(const char *settings)
 
 /* ---- other programs */
 
+static enum freezer freezer;
+
+/* No process returns to user mode after the write, so there is nothing to wait for. */
+int set_freezer(enum freezer state)
+{
+    if (state == THAWED && freezer == THAWED) return 1;
+    int file = SYS(open, CGROUPS "/container/cgroup.freeze", O_WRONLY | O_CLOEXEC, 0);
+    int done = command_process() > 0 && SYS(write, file, state == THAWED ? "0" : "1", 1) == 1;
+    SYS(close, file);
+    if (done) freezer = state;
+    return done;
+}
+
 static int enter(int process, const char *name)
 {
     int file = SYS(open, proc_path(process, name), O_RDONLY | O_CLOEXEC);
@@ -189,7 +202,7 @@ long fork_into_container(int keeper)
     const char *own = groups;
     while (*own && !starts(own, "0::/")) own++;
     copy_text(copy_text(path, CGROUPS), *own ? own + 3 : "");
-    long child = fork_into(path, 0);
+    long child = freezer == SUSPENDED ? SYS(fork, 0) : fork_into(path, 0);
     if (child == 0) {
         SYS(getcwd, path, sizeof path);
         enter(command, "/ns/cgroup");

@@ -23,8 +23,7 @@ struct place {
     const char *name;
 };
 
-/* Whether a test holds for an entry of a folder whose name is a number. */
-static int any_numbered(int parent, const char *path, int (*test)(int folder, const char *name))
+int any_numbered(int parent, const char *path, int (*test)(int folder, const char *name))
 {
     char entries[4096] __attribute__((aligned(8)));
     int folder = SYS(openat, parent, path, O_RDONLY | O_DIRECTORY), found = 0;

@@ -34,6 +34,19 @@ static inline long call(long number, long a, long b, long c, long d, long e)
 #define SYS_(number, a, b, c, d, e, ...) \
     call(number, (long)(a), (long)(b), (long)(c), (long)(d), (long)(e))
 
+/* These two need ioperm(2). */
+static inline uint32_t read_port(uint16_t port)
+{
+    uint32_t value;
+    __asm__ volatile("inl %1, %0" : "=a"(value) : "Nd"(port));
+    return value;
+}
+
+static inline void write_port(uint16_t port, uint32_t value)
+{
+    __asm__ volatile("outl %0, %1" : : "a"(value), "Nd"(port));
+}
+
 static inline size_t length(const char *text)
 {
     size_t n = 0;

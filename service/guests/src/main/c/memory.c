@@ -8,6 +8,8 @@
 #define REQUESTS "/dev/.queztl/memory.requests"
 #define SLOTS "/sys/bus/acpi/devices/PNP0C80:"
 #define MIB (1UL << 20)
+#define SPARE_PORT 0x648
+#define KERNEL_BYTES (64 * MIB)
 #define LEAST_FREE (512 * MIB)
 #define LEAST_CACHE (1024 * MIB)
 #define PLUG_MILLIS 30000
@@ -18,6 +20,7 @@
 static char text[8192];
 static int on_demand, next_slot, slots_left = 1, busy_rounds, events = -1, requests = -1;
 static uint64_t kills;
+static uint64_t shown_spare; /* what /proc/meminfo counts as free, although it is not plugged */
 
 /* The number behind a key at the start of a line of the text. */
 static uint64_t field(const char *key)
@@ -33,7 +36,22 @@ static uint64_t field(const char *key)
 static uint64_t read_total(void)
 {
     read_file("/proc/meminfo", text, sizeof text);
-    return field("MemTotal:") << 10;
+    return (field("MemTotal:") << 10) - shown_spare;
+}
+
+/* Has the host add the memory that can still be plugged to what the kernel reports, or add none. */
+static void show_spare(int wanted)
+{
+    if (SYS(ioperm, SPARE_PORT, 4, 1) < 0) return;
+    uint32_t machine = read_port(SPARE_PORT);
+    if (machine && machine != ~0U) {
+        /* An earlier keeper may have left some. */
+        if (!shown_spare) write_port(SPARE_PORT, 0);
+        uint64_t total = read_total() + KERNEL_BYTES;
+        shown_spare = wanted && machine * MIB > total ? (machine * MIB - total) & -MIB : 0;
+        write_port(SPARE_PORT, shown_spare / MIB);
+    }
+    SYS(ioperm, SPARE_PORT, 4, 0);
 }
 
 /* 0 for no limit. */
@@ -65,6 +83,7 @@ static void plug(void)
     next_slot++;
     for (int i = 0; i < PLUG_MILLIS && read_total() + 64 * MIB < before + bytes; i += 5) SYS(poll, 0, 0, 5);
     slots_left = read_total() > before;
+    show_spare(on_demand && slots_left);
 }
 
 static uint64_t larger(uint64_t a, uint64_t b)
@@ -81,10 +100,11 @@ static void follow_demand(void)
     uint64_t total, used;
     for (;; plug()) {
         total = read_total();
-        used = total - (field("MemAvailable:") << 10);
+        used = total + shown_spare - (field("MemAvailable:") << 10);
         if (!slots_left || total - used >= larger(used / 4, LEAST_FREE)) break;
     }
     uint64_t room = (field("MemFree:") + field("Active:") + field("Inactive:") + field("Unevictable:")) << 10;
+    room -= shown_spare;
     uint64_t margin = 128 * MIB + total / 32, enough = used + used / 4 + LEAST_CACHE;
     /* Without further slots, a program that needs more is to be killed and not throttled. */
     set_limit(CGROUP "memory.high", room > enough + margin ? enough : slots_left && room > margin ? room - margin : 0);
@@ -101,6 +121,7 @@ static void take_requests(void)
     while (at > lines && at[-1] != '\n') at--;
     uint64_t size = read_number(&at), limit = read_number(&at);
     on_demand = 0;
+    show_spare(0);
     set_limit(CGROUP "memory.high", 0);
     /* "uid" is the memory that the machine has without this slot. */
     for (uint64_t before; slots_left && (before = read_slot("/uid")) && before < size;) plug();
@@ -131,6 +152,7 @@ void prepare_memory(const char *settings)
      * of huge pages may not, so one large read would use up the memory without waking the keeper.
      */
     write_file("/sys/kernel/mm/transparent_hugepage/defrag", "always", 6);
+    show_spare(1);
     follow_demand();
 }
 

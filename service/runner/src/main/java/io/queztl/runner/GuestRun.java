@@ -159,6 +159,9 @@ final class GuestRun {
         if (incoming != null) {
             restore();
             VmAccess.confine(context, built, spec.name(), incoming.copiedVolumes());
+            if (RunningVm.isContainer(spec)) {
+                vm.migration().countDowntime(incoming.setup().clockOffsetNanos());
+            }
             incoming.run(vm, socket);
         }
         Thread memory =

@@ -187,6 +187,9 @@ public sealed interface Operation<R extends Record> {
     /** Pauses the vCPUs and the guest's clock. */
     record Pause() implements Plain {}
 
+    /** Pauses the processes of a container, whose clocks run on; pauses any other guest. */
+    record Suspend() implements Plain {}
+
     /** Resumes a paused VM. */
     record Resume() implements Plain {}
 
@@ -502,6 +505,7 @@ public sealed interface Operation<R extends Record> {
      * @param consumed report how much of its input the program has read
      * @param detached run it in the background
      * @param privileged keep the capabilities that the container has dropped
+     * @param noInput its standard input is {@code /dev/null}, unless it has a terminal
      */
     record Exec(
             List<String> words,
@@ -513,11 +517,38 @@ public sealed interface Operation<R extends Record> {
             @Nullable Long columns,
             boolean consumed,
             boolean detached,
-            boolean privileged)
+            boolean privileged,
+            boolean noInput)
             implements Operation<ExecStarted> {
         /** Starts bash, or else sh. A login shell's profile would replace the PATH of an image. */
         public static final List<String> SHELL =
                 List.of("sh", "-c", "command -v bash >/dev/null && exec bash; exec sh");
+
+        /** Creates a request whose program reads what the client sends. */
+        public Exec(
+                List<String> words,
+                @Nullable String script,
+                List<String> variables,
+                @Nullable String folder,
+                @Nullable String user,
+                @Nullable Long rows,
+                @Nullable Long columns,
+                boolean consumed,
+                boolean detached,
+                boolean privileged) {
+            this(
+                    words,
+                    script,
+                    variables,
+                    folder,
+                    user,
+                    rows,
+                    columns,
+                    consumed,
+                    detached,
+                    privileged,
+                    false);
+        }
 
         /** Creates a request that runs with the container's capabilities. */
         public Exec(
@@ -565,7 +596,8 @@ public sealed interface Operation<R extends Record> {
                     columns,
                     true,
                     detached,
-                    privileged);
+                    privileged,
+                    noInput);
         }
     }
 

@@ -23,6 +23,7 @@ public final class Operations {
         all.put("stop", Operation.Stop.class);
         all.put("pause", Operation.Pause.class);
         all.put("resume", Operation.Resume.class);
+        all.put("suspend", Operation.Suspend.class);
         all.put("exec", Operation.Exec.class);
         all.put("shutdown", Operation.Shutdown.class);
         all.put("host shutdown", Operation.HostShutdown.class);

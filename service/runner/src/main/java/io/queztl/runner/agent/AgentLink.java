@@ -14,8 +14,10 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /**
  * The port to the guest's agent, which multiplexes the frames of many programs in both directions
@@ -29,11 +31,14 @@ final class AgentLink implements AgentChannel, PortOutput, Snapshottable<AgentLi
     /** From the host, like the kinds in {@link AgentChannel}. */
     private static final int RESTORED = 10;
 
+    private static final int FREEZE = 11;
+
     // From the guest.
     private static final int OUTPUT = 2;
     private static final int ERRORS = 3;
     private static final int CONSUMED = 4;
     private static final int ENDED = 5;
+    private static final int FREEZE_DONE = 6;
 
     /**
      * The program that runs before the VM's own command, under an agent that runs nothing else. For
@@ -66,7 +71,12 @@ final class AgentLink implements AgentChannel, PortOutput, Snapshottable<AgentLi
     private volatile int generation;
 
     /** The agent has not yet been notified that it was restored. */
-    private boolean restored; // guarded by sending
+    private volatile boolean restored;
+
+    /** The state of the container's freezer that is still to be sent; -1 for none. */
+    private final AtomicInteger freezer = new AtomicInteger(-1);
+
+    private volatile CompletableFuture<Boolean> frozenAnswer = new CompletableFuture<>();
 
     /**
      * The states are those of a migration: it is the same machine, whose clock has kept running.
@@ -155,8 +165,29 @@ final class AgentLink implements AgentChannel, PortOutput, Snapshottable<AgentLi
 
     /** After a long pause: the agent is sent the same notification as after a restore. */
     void markRestored() {
+        restored = true;
+    }
+
+    /**
+     * Sends a state of the container's freezer ahead of all later frames, without blocking.
+     *
+     * @return completes with whether the agent has frozen the container
+     */
+    CompletableFuture<Boolean> setFreezer(int state) {
+        CompletableFuture<Boolean> answer = new CompletableFuture<>();
+        frozenAnswer = answer;
+        freezer.set(state);
+        Thread.ofPlatform().daemon().name("queztl-agent").start(this::sendPending);
+        return answer;
+    }
+
+    private void sendPending() {
         synchronized (sending) {
-            restored = true;
+            try {
+                boolean _ = greeted && resume(generation);
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            }
         }
     }
 
@@ -221,9 +252,13 @@ final class AgentLink implements AgentChannel, PortOutput, Snapshottable<AgentLi
                                             + time.getNano())
                             .put(entropy)
                             .array();
-            return sendAll(frame(0, RESTORED, notice, 0, notice.length), now, () -> {});
+            if (!sendAll(frame(0, RESTORED, notice, 0, notice.length), now, () -> {})) {
+                return false;
+            }
         }
-        return true;
+        int state = freezer.getAndSet(-1);
+        byte[] number = {(byte) state, 0, 0, 0};
+        return state < 0 || sendAll(frame(0, FREEZE, number, 0, number.length), now, () -> {});
     }
 
     @Override
@@ -456,6 +491,10 @@ final class AgentLink implements AgentChannel, PortOutput, Snapshottable<AgentLi
         int id = number(header, 0);
         AgentSession session = sessions.get(early && id == 0 ? EARLY : id);
         left -= n;
+        if (kind == FREEZE_DONE && n > 0) {
+            frozenAnswer.complete(bytes[at] != 0);
+            return;
+        }
         if (session == null) {
             return;
         }

@@ -46,6 +46,7 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
     private static final long SETUP_MILLIS = 30_000;
 
     private final AgentLink link;
+    private final ContainerFreezer freezer;
     private final AtomicInteger next = new AtomicInteger(MAIN);
 
     /** The setup script, while it still has to run before clients are admitted; otherwise null. */
@@ -77,7 +78,13 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
     /** Listens for an agent on this port. */
     public GuestAgent(ConsolePort port) {
         link = new AgentLink(port);
+        freezer = new ContainerFreezer(link);
         port.open(link);
+    }
+
+    /** Freezes the guest's container, if it has one. */
+    public ContainerFreezer freezer() {
+        return freezer;
     }
 
     /** Whether the agent is connected and accepts programs from clients. */

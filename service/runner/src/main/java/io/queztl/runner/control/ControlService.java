@@ -61,7 +61,7 @@ public final class ControlService implements ControlServer.Handler {
     public void serve(Operation<?> operation, ControlConnection connection)
             throws ControlException, IOException, InterruptedException {
         if (operation instanceof Operation.Exec exec) {
-            ExecService.serve(vm.agent(), vm.settings(), exec, connection);
+            ExecService.serve(vm.agent(exec.script() != null), vm.settings(), exec, connection);
         } else if (operation instanceof Operation.ResumeExec position) {
             ExecService.resume(vm.agent(), position, connection);
         } else if (operation instanceof Operation.Attach) {
@@ -142,6 +142,7 @@ public final class ControlService implements ControlServer.Handler {
             case Operation.Shutdown _ -> vm.shutdown();
             case Operation.HostShutdown _ -> vm.stopWithHost();
             case Operation.Pause _ -> vm.pause();
+            case Operation.Suspend _ -> vm.suspend();
             case Operation.Resume _ -> vm.resume();
             case Operation.Rename rename -> {
                 vm.rename(rename.name());

@@ -149,7 +149,8 @@ public final class ExecService {
                         "",
                         rows == null || columns == null
                                 ? null
-                                : new Terminal.Size(rows.intValue(), columns.intValue()))
+                                : new Terminal.Size(rows.intValue(), columns.intValue()),
+                        !exec.noInput())
                 .with((exec.privileged() ? settings.withAllCapabilities() : settings).encoded());
     }
 

@@ -196,7 +196,12 @@ public final class HealthProbes implements AutoCloseable {
 
     /** The guest's time, without the time that its vCPUs waited for a busy host. */
     private long guestTime() {
-        return clock.nanos() - HostDelay.nanos();
+        return runningNanos() - HostDelay.nanos();
+    }
+
+    /** The guest's time, without the time that its container was suspended. */
+    private long runningNanos() {
+        return clock.nanos() - agent.freezer().suspendedNanos();
     }
 
     /** In milliseconds. */
@@ -205,15 +210,15 @@ public final class HealthProbes implements AutoCloseable {
     }
 
     private void sleep(long millis) throws InterruptedException {
-        long until = clock.nanos() + TimeUnit.MILLISECONDS.toNanos(millis);
+        long until = runningNanos() + TimeUnit.MILLISECONDS.toNanos(millis);
         for (long left = left(until); left > 0; left = left(until)) {
-            Thread.sleep(clock.paused() ? POLL_MILLIS : left);
+            Thread.sleep(clock.paused() || agent.freezer().isSuspended() ? POLL_MILLIS : left);
         }
     }
 
     /** In milliseconds, rounded up. */
     private long left(long until) {
-        return Math.ceilDiv(until - clock.nanos(), TimeUnit.MILLISECONDS.toNanos(1));
+        return Math.ceilDiv(until - runningNanos(), TimeUnit.MILLISECONDS.toNanos(1));
     }
 
     /** Runs the check once; null if the guest ended or rebooted before the check finished. */

@@ -12,10 +12,12 @@ import io.queztl.base.files.Home;
 import io.queztl.guests.oci.GuestSummary;
 import io.queztl.images.disk.NoRoomException;
 import io.queztl.linux.Log;
+import io.queztl.runner.agent.ContainerFreezer;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.runner.console.InitChannel;
 import io.queztl.runner.cpu.SelectedAccelerator;
 import io.queztl.store.vm.VmLock;
+import io.queztl.vmm.builder.SaveListener;
 import io.queztl.vmm.builder.VirtualMachine;
 import java.time.Duration;
 import java.util.Objects;
@@ -47,6 +49,10 @@ public final class RunningVm {
     private final VirtualMachine machine;
     private final SelectedAccelerator accelerator;
     private final @Nullable GuestAgent agent;
+
+    /** Null unless the guest is a container with an agent. */
+    private final @Nullable ContainerFreezer freezer;
+
     private final InitChannel init;
     private final Future<Void> handedOff;
     private final ProcessSettings settings;
@@ -87,6 +93,54 @@ public final class RunningVm {
         name = Objects.requireNonNull(socket.name());
         guest = spec.guest();
         settings = ProcessSettings.of(guest);
+        // A debugger can resume the machine without this class.
+        freezer =
+                agent != null && isContainer(spec) && spec.inspection().gdb() == null
+                        ? agent.freezer()
+                        : null;
+        if (freezer != null) {
+            machine.onSave(new FrozenWhileSaved(freezer));
+        }
+    }
+
+    /** Whether a VM runs the command of an image. */
+    public static boolean isContainer(VmSpec spec) {
+        Guest origin = spec.guest() instanceof Guest.Saved saved ? saved.origin() : spec.guest();
+        return origin instanceof Guest.Image image && !image.init();
+    }
+
+    /** Keeps the programs of a restored container from running before its date is set. */
+    private final class FrozenWhileSaved implements SaveListener {
+        private final ContainerFreezer container;
+        private boolean frozen;
+
+        FrozenWhileSaved(ContainerFreezer container) {
+            this.container = container;
+        }
+
+        @Override
+        public void beforeState() throws InterruptedException {
+            frozen = agentAnswers();
+            if (frozen) {
+                container.freeze();
+            }
+        }
+
+        @Override
+        public void afterState() {
+            if (frozen && !machine.paused()) {
+                container.thaw();
+            }
+        }
+    }
+
+    private boolean agentAnswers() {
+        return agent != null && agent.isReady() && !machine.paused() && pauseReason() == null;
+    }
+
+    /** Whether a client or a debugger has paused the VM, or its container. */
+    boolean isPaused() {
+        return machine.paused() || freezer != null && freezer.isSuspended();
     }
 
     /** What the VM runs. It is looked up on first use, so that a start does not wait for it. */
@@ -200,8 +254,13 @@ public final class RunningVm {
      *
      * @throws ControlException if the VM is paused or has no agent
      */
-    synchronized GuestAgent agent() throws ControlException {
-        if (machine.paused()) {
+    GuestAgent agent() throws ControlException {
+        return agent(false);
+    }
+
+    /** Like {@link #agent()}; Queztl's own scripts also run beside a suspended container. */
+    synchronized GuestAgent agent(boolean forScript) throws ControlException {
+        if (forScript ? machine.paused() : isPaused()) {
             throw new ControlException(
                     "VM '%s' is paused; resume it with 'queztl resume %s'.".formatted(name, name));
         }
@@ -228,7 +287,24 @@ public final class RunningVm {
 
     /** Stops the vCPUs and the guest's clock. */
     synchronized void pause() throws InterruptedException {
+        if (freezer != null && agentAnswers()) {
+            freezer.freeze();
+        }
         machine.pause();
+    }
+
+    /** Stops a container's processes while its clocks run on; pauses any other guest. */
+    synchronized void suspend() throws InterruptedException {
+        if (freezer == null || !agentAnswers() || !freezer.suspend(machine.clock())) {
+            machine.pause();
+        }
+    }
+
+    /** A migration carries only the pause of the whole machine. */
+    public synchronized void pauseIfSuspended() throws InterruptedException {
+        if (isPaused() && !machine.paused()) {
+            machine.pause();
+        }
     }
 
     /**
@@ -241,6 +317,9 @@ public final class RunningVm {
             if (machine.debugged()) {
                 throw new ControlException(
                         "VM '%s' is paused by GDB; continue or detach in GDB.".formatted(name));
+            }
+            if (freezer != null && isPaused()) {
+                freezer.resume(machine.paused());
             }
             if (machine.paused()) {
                 machine.resume();
@@ -288,7 +367,7 @@ public final class RunningVm {
                     "cannot stop VM '%s' while it is paused: %s; %s, or use --force."
                             .formatted(name, full.getMessage(), full.remedy()));
         }
-        if (machine.paused()) {
+        if (isPaused()) {
             throw new ControlException(
                     "VM '%s' is paused and cannot see its power button; resume it, or use --force."
                             .formatted(name));

@@ -43,7 +43,7 @@ final class VmReports {
         // A pause or a rename that is in progress completes first.
         synchronized (vm) {
             String reason = vm.pauseReason();
-            boolean paused = machine.paused() || reason != null;
+            boolean paused = vm.isPaused() || reason != null;
             Operation.SizeState size = resources.size();
             return new Operation.Summary(
                     vm.name(),

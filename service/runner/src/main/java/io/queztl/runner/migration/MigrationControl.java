@@ -306,7 +306,8 @@ public final class MigrationControl implements ControlServer.Handler {
         return new ControlException("cannot migrate VM '%s': %s.".formatted(vm.name(), reason));
     }
 
-    private synchronized Operation.Done send(SendRequest request) throws ControlException {
+    private synchronized Operation.Done send(SendRequest request)
+            throws ControlException, InterruptedException {
         if (find(request.migration()) != null || request.migration().equals(cancelledEarly)) {
             return new Operation.Done();
         }
@@ -319,6 +320,7 @@ public final class MigrationControl implements ControlServer.Handler {
         try {
             now.requireMigratable(request.sameNode());
             vm.lock().vm().requireHere();
+            vm.running().pauseIfSuspended();
             migration.start();
         } catch (IOException e) {
             throw cannot("its folder cannot be written: " + Reasons.of(e));

@@ -425,6 +425,14 @@ public final class GuestMemory implements AutoCloseable {
         written(guestPhysical, 8);
     }
 
+    /** Adds to 64 bits at an aligned address, atomically. */
+    public void add64(long guestPhysical, long value) {
+        long at = pinAddress(guestPhysical, 8);
+        long _ = (long) ValueLayout.JAVA_LONG.varHandle().getAndAdd(ram, at, value);
+        unpin(at, 8);
+        written(guestPhysical, 8);
+    }
+
     /** Records that a range of RAM was written past the vCPUs: dirty bits, translated code. */
     public void written(long guestPhysical, long bytes) {
         // Either we see that a vCPU has marked the page as code, or it reads what we wrote.

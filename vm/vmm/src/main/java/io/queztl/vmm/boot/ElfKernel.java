@@ -285,6 +285,11 @@ final class ElfKernel {
         throw damaged("has its %s 0x%x outside its segments", what, address);
     }
 
+    /** The loadable segments, in ascending order. */
+    List<Segment> segments() {
+        return List.copyOf(segments);
+    }
+
     /** First guest-physical address after the kernel. */
     long end() {
         return segments.getLast().end();

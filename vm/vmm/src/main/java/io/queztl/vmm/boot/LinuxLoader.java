@@ -78,6 +78,7 @@ final class LinuxLoader {
 
         memory.write(Layout.COMMAND_LINE, commandLine);
         writeSetupData(memory);
+        SpareMemory.locate(elf, memory);
         writeBootParams(memory, image, initrd, request.rsdpAddress());
         return elf.is64()
                 ? new BootEntry(BootEntry.Mode.LONG, entry, 0, 0, Layout.BOOT_PARAMS, "linux64")

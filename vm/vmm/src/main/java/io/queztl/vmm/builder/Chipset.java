@@ -4,6 +4,7 @@ import io.queztl.devices.legacy.Cmos;
 import io.queztl.devices.legacy.DebugConsole;
 import io.queztl.devices.legacy.DebugExit;
 import io.queztl.devices.legacy.FastA20;
+import io.queztl.devices.legacy.HostDate;
 import io.queztl.devices.legacy.Hpet;
 import io.queztl.devices.legacy.I8042;
 import io.queztl.devices.legacy.OutputBuffer;
@@ -12,6 +13,7 @@ import io.queztl.devices.legacy.PostPort;
 import io.queztl.devices.legacy.Serial;
 import io.queztl.devices.power.AcpiPm;
 import io.queztl.devices.power.GenerationId;
+import io.queztl.vmm.boot.SpareMemory;
 import io.queztl.vmm.layout.Layout;
 import java.io.OutputStream;
 
@@ -40,6 +42,11 @@ final class Chipset {
         board.ports.add(Layout.RTC_PORT, Cmos.PORTS, cmos);
         AcpiPm power = addPower();
         cmos.onAlarm(power::clockAlarm);
+        board.ports.add(Layout.HOST_DATE_PORT, HostDate.PORTS, new HostDate(board.clock));
+        if (board.memory.bootBytes() < all) {
+            board.ports.add(
+                    Layout.SPARE_MEMORY_PORT, SpareMemory.PORTS, new SpareMemory(board.memory));
+        }
         return power;
     }
 

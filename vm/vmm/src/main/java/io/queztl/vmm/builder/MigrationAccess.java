@@ -23,6 +23,11 @@ import org.jspecify.annotations.Nullable;
  * #allowClose}.
  */
 public final class MigrationAccess {
+    /** Linux would report a longer step as a lockup; and the two hosts' dates may differ. */
+    private static final long MAX_DOWNTIME_NANOS = 10_000_000_000L;
+
+    private volatile @Nullable Long dateOffset;
+
     private final VirtualMachine machine;
     private final Board board;
     private final Saver saver;
@@ -239,12 +244,31 @@ public final class MigrationAccess {
     }
 
     /**
+     * Has the start advance the guest's clock by the downtime, so that its date is right at once.
+     *
+     * @param offsetNanos how far the date was ahead of the clock at the source
+     */
+    public void countDowntime(long offsetNanos) {
+        dateOffset = offsetNanos;
+    }
+
+    private void release(boolean paused) {
+        if (!paused && dateOffset instanceof Long offset) {
+            long due = board.clock.wallNanos() - offset;
+            if (due - board.clock.nanos() < MAX_DOWNTIME_NANOS) {
+                board.clock.advanceTo(due);
+            }
+        }
+        machine.release(paused);
+    }
+
+    /**
      * Returns a task that starts the machine as the same one that ran at the source.
      *
      * @param paused whether the user had paused it there
      */
     public Runnable starter(boolean paused) {
-        Runnable release = () -> machine.release(paused);
+        Runnable release = () -> release(paused);
         return () -> saver.undisturbed(release);
     }
 }

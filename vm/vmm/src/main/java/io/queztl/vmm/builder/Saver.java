@@ -129,12 +129,17 @@ final class Saver {
      * Saves the machine.
      *
      * @param sources the disks to include
+     * @param listener is not called for a distributed machine
      * @param whenTaken run once the saved state is fixed, while the files are being written
      * @param inRow whether the next snapshot may be incremental to this one
      * @return the longest single pause, in nanoseconds
      */
     long save(
-            Beginning beginning, List<DiskCopies.Source> sources, Runnable whenTaken, boolean inRow)
+            Beginning beginning,
+            List<DiskCopies.Source> sources,
+            SaveListener listener,
+            Runnable whenTaken,
+            boolean inRow)
             throws IOException, InterruptedException {
         RamFile ram = board.memory.file();
         if (ram == null) {
@@ -155,7 +160,7 @@ final class Saver {
             Distribution nodes = board.accelerated.distribution();
             Taken taken =
                     nodes == null
-                            ? save(ram, draft, disks, whenTaken)
+                            ? save(ram, draft, disks, listener, whenTaken)
                             : save(nodes, draft, disks, whenTaken);
             PowerOn first = machine.powerOn();
             if (first != null) {
@@ -183,7 +188,12 @@ final class Saver {
     private record Taken(MachineState state, long stoodNanos) {}
 
     /** Saves the memory; the disks are being copied when it returns. */
-    private Taken save(RamFile ram, SavedMachine.Draft draft, DiskCopies disks, Runnable taken)
+    private Taken save(
+            RamFile ram,
+            SavedMachine.Draft draft,
+            DiskCopies disks,
+            SaveListener listener,
+            Runnable taken)
             throws IOException, InterruptedException {
         ramAtWork.lockInterruptibly();
         try {
@@ -191,14 +201,19 @@ final class Saver {
             settle(ram);
             MachineState state;
             HostFile memory;
-            try (Quiesce _ = stand(DEVICE_NANOS)) {
-                checkNotEnded();
-                state = board.state();
-                if (board.compute != null) {
-                    draft.gpu(board.compute);
+            try {
+                listener.beforeState();
+                try (Quiesce _ = stand(DEVICE_NANOS)) {
+                    checkNotEnded();
+                    state = board.state();
+                    if (board.compute != null) {
+                        draft.gpu(board.compute);
+                    }
+                    memory = ram.freeze();
+                    disks.begin();
                 }
-                memory = ram.freeze();
-                disks.begin();
+            } finally {
+                listener.afterState();
             }
             try (memory) {
                 taken.run();

@@ -70,6 +70,7 @@ public final class VirtualMachine implements AutoCloseable {
     private @Nullable HotDevices hotDevices; // guarded by this
 
     private final AtomicBoolean restarting = new AtomicBoolean();
+    private volatile SaveListener saveListener = SaveListener.NONE;
 
     /** What a reset brings the machine back to; null if that ends it. */
     private volatile @Nullable PowerOn powerOn;
@@ -372,7 +373,8 @@ public final class VirtualMachine implements AutoCloseable {
      *     request takes too long
      */
     public long save(Path folder) throws IOException, InterruptedException {
-        return saver.save(() -> SavedMachine.write(folder, true), board.disks, () -> {}, false);
+        return saver.save(
+                () -> SavedMachine.write(folder, true), board.disks, saveListener, () -> {}, false);
     }
 
     /**
@@ -390,6 +392,7 @@ public final class VirtualMachine implements AutoCloseable {
                                 ? SavedMachine.write(folder, true)
                                 : SavedMachine.write(folder, earlier),
                 board.disks,
+                saveListener,
                 () -> {},
                 true);
     }
@@ -402,13 +405,28 @@ public final class VirtualMachine implements AutoCloseable {
      * @param taken run once the saved state is fixed, while the files are being written
      */
     public void keep(Path folder, Runnable taken) throws IOException, InterruptedException {
-        saver.save(() -> SavedMachine.write(folder, false), List.of(), taken, false);
+        saver.save(
+                () -> SavedMachine.write(folder, false),
+                List.of(),
+                SaveListener.NONE,
+                taken,
+                false);
     }
 
     /** Like {@link #keep}, but includes the disks. */
     public void keepWithDisks(Path folder, Runnable taken)
             throws IOException, InterruptedException {
-        saver.save(() -> SavedMachine.write(folder, false), board.disks, taken, false);
+        saver.save(
+                () -> SavedMachine.write(folder, false),
+                board.disks,
+                SaveListener.NONE,
+                taken,
+                false);
+    }
+
+    /** Sets the listener of {@link #save}. */
+    public void onSave(SaveListener listener) {
+        saveListener = listener;
     }
 
     /** Warms up the code that {@link #save} uses, to shorten the pause when it is called. */

@@ -90,6 +90,9 @@ public final class Layout {
     /** SMBIOS's entry point and structures, one page. The ACPI tables end below it. */
     public static final long SMBIOS = 0xf_e000;
 
+    /** The state of {@code SpareMemory}: 24 bytes at the end of SMBIOS's page. */
+    public static final long SPARE_MEMORY = 0xf_efe0;
+
     /** End of the area that is reserved for the ACPI tables and SMBIOS. */
     public static final long ACPI_TABLES_END = 0x10_0000;
 
@@ -231,6 +234,12 @@ public final class Layout {
 
     /** Watchdog, sixteen ports (optional); the table WDAT names them. */
     public static final int WATCHDOG_PORT = 0x620;
+
+    /** The host's date, eight ports, for the agent. */
+    public static final int HOST_DATE_PORT = 0x640;
+
+    /** The memory that a container has not plugged yet, four ports, for the agent. */
+    public static final int SPARE_MEMORY_PORT = 0x648;
 
     /** pvpanic (optional). */
     public static final int PANIC_PORT = 0x505;

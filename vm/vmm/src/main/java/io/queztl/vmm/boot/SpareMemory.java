@@ -1,0 +1,67 @@
+package io.queztl.vmm.boot;
+
+import io.queztl.machine.bus.BusDevice;
+import io.queztl.machine.memory.GuestMemory;
+import io.queztl.vmm.layout.Layout;
+
+/**
+ * Lets Linux report memory that it has not plugged yet ({@code docs/inside/process-1.md}). The
+ * guest writes a number of MiB to one 32-bit port, and the device adds it to the kernel's global
+ * counts of all pages and of free pages. The allocator goes by those of its zones. A read gives the
+ * machine's RAM in MiB, or 0 if the counters are unknown.
+ *
+ * <p>The state is in the guest's RAM, at {@link Layout#SPARE_MEMORY}:
+ *
+ * <pre>
+ * 0 address of _totalram_pages   8 address of vm_zone_stat[NR_FREE_PAGES]   16 MiB added
+ * </pre>
+ */
+public final class SpareMemory implements BusDevice {
+    /** Number of ports. */
+    public static final int PORTS = 4;
+
+    private static final long TOTAL = Layout.SPARE_MEMORY;
+    private static final long FREE = TOTAL + 8;
+    private static final long ADDED = TOTAL + 16;
+    private static final long PAGES_PER_MIB = 256;
+
+    private final GuestMemory memory;
+
+    /** Creates the device. */
+    public SpareMemory(GuestMemory memory) {
+        this.memory = memory;
+    }
+
+    /** Records where a kernel that has just been loaded has its counters. */
+    static void locate(ElfKernel kernel, GuestMemory memory) {
+        if (memory.bootBytes() < memory.ramBytes() && kernel.is64()) {
+            KernelSymbols symbols = new KernelSymbols(memory, kernel.segments().getFirst());
+            memory.write64(TOTAL, symbols.find("_totalram_pages"));
+            memory.write64(FREE, symbols.find("vm_zone_stat"));
+            memory.write64(ADDED, 0);
+        }
+    }
+
+    @Override
+    public long read(long offset, int size) {
+        return isCounter(memory.read64(TOTAL)) && isCounter(memory.read64(FREE))
+                ? memory.ramBytes() >> 20
+                : 0;
+    }
+
+    @Override
+    public synchronized void write(long offset, int size, long value) {
+        long total = memory.read64(TOTAL);
+        long free = memory.read64(FREE);
+        if (isCounter(total) && isCounter(free)) {
+            long pages = (value - memory.read64(ADDED)) * PAGES_PER_MIB;
+            memory.write64(ADDED, value);
+            memory.add64(total, pages);
+            memory.add64(free, pages);
+        }
+    }
+
+    private boolean isCounter(long address) {
+        return address > 0 && address % Long.BYTES == 0 && memory.isRam(address, Long.BYTES);
+    }
+}
