@@ -216,11 +216,12 @@ if [[ $groups == *' check '* ]] && ! has actionlint; then
     install_from_conda actionlint actionlint actionlint
 fi
 if [[ $groups == *' rest '* ]]; then
-    # Debian 12 has no Kubernetes servers, no buildx, no current Compose, and no rclone that serves S3.
+    # Debian 12 has no Kubernetes servers, no buildx, no current Compose or Docker client, and no rclone that serves S3.
     {
         has kube-apiserver || install_from_conda kubernetes kube-apiserver \
             etcd kubernetes-helm kubernetes-client=1.34 kubernetes-server=1.34
         install_from_conda docker-plugins docker-buildx docker-buildx docker-compose
+        install_from_conda docker-cli docker 'docker-cli>=29'
         install_from_conda s3-server rclone 'rclone>=1.65'
     } &
     trap wait EXIT

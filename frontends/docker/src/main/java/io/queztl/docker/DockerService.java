@@ -15,6 +15,7 @@ import io.queztl.docker.cluster.Forwarder;
 import io.queztl.docker.container.ContainerRoutes;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.container.EndpointRoutes;
+import io.queztl.docker.http.EngineSocket;
 import io.queztl.docker.http.HttpConnection;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Refusals;
@@ -40,22 +41,19 @@ import java.nio.channels.ClosedChannelException;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.EnumMap;
+import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
 /** Docker's API on a private socket. */
 public final class DockerService implements Closeable {
-    /** The socket's name in the runtime folder. */
-    private static final String SOCKET = "docker-engine";
-
-    /** The same engine, whose new containers get ready snapshots by default. */
-    private static final String READY_SOCKET = "docker-ready";
-
     private static final long KNOWN_NANOS = TimeUnit.DAYS.toNanos(1);
 
     private final PrivateListener listener;
-    private final PrivateListener readyListener;
+    private final Map<EngineSocket, PrivateListener> listeners;
     private final Engine engine;
     private final Routes routes;
     private final BuiltinContainers builtins;
@@ -65,12 +63,11 @@ public final class DockerService implements Closeable {
     private volatile boolean known;
 
     private DockerService(
-            PrivateListener listener,
-            PrivateListener readyListener,
+            Map<EngineSocket, PrivateListener> listeners,
             Containers containers,
             ClusterEngines cluster) {
-        this.listener = listener;
-        this.readyListener = readyListener;
+        this.listeners = listeners;
+        listener = listener(EngineSocket.MAIN);
         engine = new LocalEngine(containers, listener.path());
         Engines engines = new Engines(engine, cluster);
         Forwarder forwarder = new Forwarder(engines);
@@ -83,24 +80,24 @@ public final class DockerService implements Closeable {
     /** Starts listening. */
     public static DockerService open(LocalNode node, ClusterEngines cluster, Path folder)
             throws IOException {
-        Containers containers = new Containers(node, cluster, folder.resolve(SOCKET));
-        DockerService service =
-                new DockerService(
-                        PrivateListener.open(folder.resolve(SOCKET)),
-                        PrivateListener.open(folder.resolve(READY_SOCKET)),
-                        containers,
-                        cluster);
+        Containers containers =
+                new Containers(node, cluster, folder.resolve(EngineSocket.INNER.file()));
+        Map<EngineSocket, PrivateListener> listeners = new EnumMap<>(EngineSocket.class);
+        for (EngineSocket each : EngineSocket.values()) {
+            listeners.put(each, PrivateListener.open(folder.resolve(each.file())));
+        }
+        DockerService service = new DockerService(listeners, containers, cluster);
         ArchiveFolder.clean(node.home());
         BuildVm.removeOrphans(containers);
         Instant now = Instant.now();
         containers.resumeAutoRemoval();
-        for (boolean ready : new boolean[] {false, true}) {
+        for (EngineSocket socket : EngineSocket.values()) {
             Thread.ofPlatform()
                     .daemon()
                     .name("queztl-docker")
                     .start(() ->
                             ServiceLoop.run(
-                                    "accepting a Docker client", () -> service.accept(ready)));
+                                    "accepting a Docker client", () -> service.accept(socket)));
         }
         Thread.ofVirtual()
                 .name("queztl-docker-arrivals")
@@ -166,13 +163,15 @@ public final class DockerService implements Closeable {
     }
 
     /** Accepts the next client; false once the listener is closed. */
-    private boolean accept(boolean ready) throws IOException {
+    private boolean accept(EngineSocket socket) throws IOException {
         try {
-            SocketChannel channel = (ready ? readyListener : listener).channel().accept();
+            SocketChannel channel = listener(socket).channel().accept();
             Connections.Slot slot = connections.open(channel);
             Thread.ofVirtual()
                     .name("queztl-docker-client")
-                    .start(() -> serve(channel, slot, ready));
+                    .start(() ->
+                            ScopedValue.where(EngineSocket.CURRENT, socket)
+                                    .run(() -> serve(channel, slot)));
             return true;
         } catch (ClosedChannelException e) {
             return false;
@@ -180,7 +179,7 @@ public final class DockerService implements Closeable {
     }
 
     /** Answers the next request of a connection; false if no other can follow it. */
-    private boolean serveOne(HttpConnection connection, Connections.Slot slot, boolean ready)
+    private boolean serveOne(HttpConnection connection, Connections.Slot slot)
             throws IOException, InterruptedException {
         // No timeout between requests: Docker has none, and its clients' pools rely on that.
         if (!connection.awaitInput()) {
@@ -197,17 +196,17 @@ public final class DockerService implements Closeable {
             exchange.refuse(e);
             return false;
         }
-        exchange.onReadySocket(ready);
+
         routes.answer(exchange);
         slot.end();
         return exchange.keepAlive();
     }
 
-    private void serve(SocketChannel channel, Connections.Slot slot, boolean ready) {
+    private void serve(SocketChannel channel, Connections.Slot slot) {
         known = true;
         open.incrementAndGet();
         try (HttpConnection connection = new HttpConnection(channel)) {
-            while (serveOne(connection, slot, ready)) {
+            while (serveOne(connection, slot)) {
                 lastNanos = System.nanoTime();
             }
         } catch (IOException e) {
@@ -224,8 +223,13 @@ public final class DockerService implements Closeable {
 
     @Override
     public void close() throws IOException {
-        try (readyListener) {
+        try (PrivateListener _ = listener(EngineSocket.READY);
+                PrivateListener _ = listener(EngineSocket.INNER)) {
             listener.close();
         }
+    }
+
+    private PrivateListener listener(EngineSocket socket) {
+        return Objects.requireNonNull(listeners.get(socket));
     }
 }

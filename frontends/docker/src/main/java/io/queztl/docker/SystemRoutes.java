@@ -7,6 +7,7 @@ import io.queztl.docker.cluster.Engines;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.ContainerList;
 import io.queztl.docker.container.Containers;
+import io.queztl.docker.container.UnstoredContainers;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
@@ -17,6 +18,7 @@ import io.queztl.guests.registry.DockerSettings;
 import io.queztl.linux.UsableMemory;
 import io.queztl.store.snapshot.ReadyStore;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -99,10 +101,18 @@ public final class SystemRoutes {
         }
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
         members.put("ID", "queztl");
-        members.put("Containers", all.size());
-        members.put("ContainersRunning", running.size() - paused);
+        int total = all.size();
+        int active = running.size();
+        for (UnstoredContainers.Listed each : containers.unstored().list()) {
+            total++;
+            active += each.facts().active() ? 1 : 0;
+            paused += "paused".equals(each.line().get("State")) ? 1 : 0;
+        }
+        members.put("Containers", total);
+        members.put("ContainersRunning", active - paused);
         members.put("ContainersPaused", paused);
-        members.put("ContainersStopped", all.size() - running.size());
+        members.put("ContainersStopped", total - active);
+        members.put("SystemTime", Instant.now().toString());
         members.put("Images", containers.images().list().size());
         members.put("Driver", "qcow2");
         members.put("DriverStatus", List.of());

@@ -6,6 +6,7 @@ import org.jspecify.annotations.Nullable;
 import org.testcontainers.dockerclient.DockerClientProviderStrategy;
 import org.testcontainers.dockerclient.InvalidConfigurationException;
 import org.testcontainers.dockerclient.TransportConfig;
+import org.testcontainers.utility.TestcontainersConfiguration;
 
 /**
  * Points Testcontainers at Queztl's Docker engine, and starts the engine if necessary.
@@ -21,8 +22,15 @@ public final class QueztlStrategy extends DockerClientProviderStrategy {
     /** Cached, since it is requested several times and each lookup starts a process. */
     private @Nullable TransportConfig known;
 
-    /** For the service loader. */
-    public QueztlStrategy() {}
+    /**
+     * For the service loader. Testcontainers stores the strategy that has once found Docker, and
+     * tries it before all others; so this JVM forgets it.
+     */
+    public QueztlStrategy() {
+        TestcontainersConfiguration.getInstance()
+                .getUserProperties()
+                .remove("docker.client.strategy");
+    }
 
     @Override
     public String getDescription() {

@@ -38,10 +38,7 @@ final class ContainerDisk implements Closeable {
             throws DockerException, IOException {
         if (!container.vm().running()) {
             if (!PendingFiles.list(container.vm()).isEmpty()) {
-                throw new DockerException(
-                        DockerException.NOT_IMPLEMENTED,
-                        "cannot read the disk of '%s': copied files are unpacked at its next start; start it first."
-                                .formatted(container.vm().title()));
+                return unpacked(container);
             }
             return new ContainerDisk(RootDisk.existing(container.vm().folder()), null);
         }
@@ -51,6 +48,16 @@ final class ContainerDisk implements Closeable {
             if (hasEnded(container)) {
                 return of(containers, container);
             }
+            throw e;
+        }
+    }
+
+    private static ContainerDisk unpacked(Container container) throws DockerException, IOException {
+        Path folder = WorkFolder.make(container.vm().folder().resolveSibling("."), COPY);
+        try {
+            return new ContainerDisk(UnpackedDisk.create(container, folder), folder);
+        } catch (DockerException | IOException | RuntimeException e) {
+            FileTrees.deleteQuietly(folder);
             throw e;
         }
     }

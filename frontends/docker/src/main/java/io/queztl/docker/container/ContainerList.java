@@ -7,8 +7,6 @@ import io.queztl.docker.cluster.Engines;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Filters;
 import io.queztl.docker.http.HttpExchange;
-import io.queztl.docker.http.NameFilters;
-import io.queztl.docker.image.StoredImages;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -18,7 +16,6 @@ import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -47,8 +44,8 @@ public final class ContainerList {
                         "health",
                         "is-task");
         long most = exchange.number("limit", 0);
-        List<Instant> before = creationTimes(filters.values("before"), engines);
-        List<Instant> since = creationTimes(filters.values("since"), engines);
+        List<Instant> before = creationTimes(filters.values("before"), containers, engines);
+        List<Instant> since = creationTimes(filters.values("since"), containers, engines);
         ContainerQuery query =
                 new ContainerQuery(
                         filters.all(),
@@ -59,6 +56,13 @@ public final class ContainerList {
         List<Container> here = containers.list();
         List<Map<String, @Nullable Object>> lines = matching(containers, here, query);
         containers.listMigrated(query, here).forEach(each -> lines.add(each.members()));
+        List<Map<String, @Nullable Object>> unstored = new ArrayList<>();
+        for (UnstoredContainers.Listed each : containers.unstored().list()) {
+            if (each.facts().matches(query, filters)) {
+                unstored.add(each.line());
+            }
+        }
+        lines.addAll(retainByEntry(unstored, filters));
         // The sort is stable, which preserves the order within one second.
         lines.sort(Comparator.comparingLong(ContainerList::created).reversed());
         exchange.json(200, most > 0 && most < lines.size() ? lines.subList(0, (int) most) : lines);
@@ -69,11 +73,15 @@ public final class ContainerList {
         return line.get("Created") instanceof Long seconds ? seconds : 0;
     }
 
-    private static List<Instant> creationTimes(List<String> names, Engines engines)
+    private static List<Instant> creationTimes(
+            List<String> names, Containers containers, Engines engines)
             throws DockerException, InterruptedException {
         List<Instant> times = new ArrayList<>();
         for (String name : names) {
-            times.add(engines.get(name).state().created());
+            times.add(
+                    containers.findUnstored(name) instanceof ContainerFacts facts
+                            ? facts.created()
+                            : engines.get(name).state().created());
         }
         return times;
     }
@@ -85,15 +93,16 @@ public final class ContainerList {
         Filters filters = Filters.of(query.filters());
         List<Container> requested = new ArrayList<>();
         for (Container each : candidates) {
-            Instant created = each.vm().metadata().created();
-            if ((query.before() == null || created.isBefore(query.before()))
-                    && (query.since() == null || created.isAfter(query.since()))
-                    && matches(containers, each, filters)
-                    && (query.all() || each.active())) {
+            if (ContainerFacts.of(each, containers.networks(), filters).matches(query, filters)) {
                 requested.add(each);
             }
         }
-        List<Map<String, @Nullable Object>> lines = lines(containers, requested, query.sizes());
+        return retainByEntry(lines(containers, requested, query.sizes()), filters);
+    }
+
+    /** Applies the filters on the state and the ports. */
+    private static List<Map<String, @Nullable Object>> retainByEntry(
+            List<Map<String, @Nullable Object>> lines, Filters filters) throws DockerException {
         lines.removeIf(line -> !filters.any("status", status -> status.equals(line.get("State"))));
         retainByPort(lines, filters.values("publish"), "PublicPort");
         retainByPort(lines, filters.values("expose"), "PrivatePort");
@@ -124,49 +133,6 @@ public final class ContainerList {
                 each.remove();
             }
         }
-    }
-
-    private static boolean matches(Containers containers, Container container, Filters filters)
-            throws DockerException, IOException {
-        String name = container.vm().title();
-        String image = container.image();
-        String imageId = StoredImages.idOf(container.vm().folder());
-        int status = container.exitStatus();
-        boolean ended = !container.vm().running() && container.vm().run() != null;
-        List<String> networks = new ArrayList<>();
-        if (!filters.values("network").isEmpty()) {
-            container.networks().forEach(each -> networks.add(each.network()));
-            Optional.ofNullable(container.builtInNetwork()).ifPresent(networks::add);
-        }
-        List<MountPoint> mounts = container.mounts();
-        return filters.any(
-                        "volume",
-                        word ->
-                                mounts.stream()
-                                        .anyMatch(each ->
-                                                word.equals(each.source())
-                                                        || word.equals(each.target())))
-                && filters.any("is-task", word -> word.matches("false|0"))
-                && filters.any("id", container.id()::startsWith)
-                && filters.any("name", word -> NameFilters.container(word, name))
-                && filters.any(
-                        "ancestor",
-                        word ->
-                                word.equals(image)
-                                        || (word + ":latest").equals(image)
-                                        || word.equals(imageId)
-                                        || word.matches("[0-9a-f]{4,64}")
-                                                && imageId.startsWith("sha256:" + word))
-                && filters.any("health", HealthRequest.status(container)::equals)
-                && filters.any("exited", word -> ended && word.equals(String.valueOf(status)))
-                && filters.any(
-                        "network",
-                        word ->
-                                networks.contains(word)
-                                        || networks.stream()
-                                                .map(containers.networks()::id)
-                                                .anyMatch(word::equals))
-                && filters.labels(container.labels());
     }
 
     /** The entries of a list of containers, optionally with their sizes. */

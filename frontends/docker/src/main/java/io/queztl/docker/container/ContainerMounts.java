@@ -5,6 +5,7 @@ import io.queztl.api.spec.RelaySettings;
 import io.queztl.api.spec.Volume;
 import io.queztl.base.json.JsonObject;
 import io.queztl.docker.http.DockerException;
+import io.queztl.docker.http.EngineSocket;
 import io.queztl.docker.volume.Volumes;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -20,6 +21,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * The binds, volumes and tmpfs folders of a new container. For each path the first of these counts:
@@ -253,11 +255,17 @@ final class ContainerMounts {
                 .filter(point -> sockets.contains(point.target()))
                 .map(point ->
                         new RelaySettings.Socket(
-                                ENGINE.contains(MountPoint.clean(point.source()))
-                                        ? engine
-                                        : Path.of(point.source()),
+                                isEngine(point.source(), engine) ? engine : Path.of(point.source()),
                                 point.target()))
                 .toList();
+    }
+
+    private static boolean isEngine(String source, Path engine) {
+        String path = MountPoint.clean(source);
+        return ENGINE.contains(path)
+                || Stream.of(EngineSocket.values())
+                        .anyMatch(
+                                each -> engine.resolveSibling(each.file()).toString().equals(path));
     }
 
     /** Each tmpfs as {@code PATH[:OPTIONS]}. */

@@ -17,6 +17,7 @@ import io.queztl.docker.image.StoredImages;
 import io.queztl.docker.volume.Volumes;
 import io.queztl.linux.HostFolder;
 import io.queztl.vmm.config.GpuConfig;
+import io.queztl.vmm.config.NetConfig;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -98,6 +99,19 @@ final class ContainerRequest {
                                                         defaults.diskBytes(), 1L << 30, 4L << 40)
                                                 : 0))
                         .build();
+        if (mounts.sockets(engine).stream().anyMatch(socket -> socket.host().equals(engine))) {
+            // It has all of the user's rights anyway, and looks for published ports at its gateway.
+            whole =
+                    whole.with(
+                            whole.name(),
+                            whole.guest(),
+                            whole.devices().stream()
+                                    .map(each ->
+                                            each instanceof NetConfig card
+                                                    ? card.leadingToHost()
+                                                    : each)
+                                    .toList());
+        }
         if (labels().containsKey(DevContainer.LABEL)) {
             whole = DevContainer.withBindsOf(HostFolder.user(), HostFolder.group(), whole);
         }
@@ -235,7 +249,7 @@ final class ContainerRequest {
                         host.flag("ReadonlyRootfs"),
                         mounts.tmpfs(),
                         shared == 0 ? null : String.valueOf(shared),
-                        names.textOrTexts("ExtraHosts"),
+                        ExtraHosts.of(names),
                         settings)
                 .with(process())
                 .with(

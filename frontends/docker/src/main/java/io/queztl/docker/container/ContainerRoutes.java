@@ -12,6 +12,7 @@ import io.queztl.docker.cluster.ContainerQuery;
 import io.queztl.docker.cluster.Engines;
 import io.queztl.docker.cluster.MigratedContainers;
 import io.queztl.docker.http.DockerException;
+import io.queztl.docker.http.EngineSocket;
 import io.queztl.docker.http.Filters;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
@@ -63,13 +64,16 @@ public final class ContainerRoutes {
         routes.add("POST", "/containers/{id}/stop", all::stop);
         routes.add("POST", "/containers/{id}/restart", all::restart);
         routes.add("POST", "/containers/{id}/kill", all::kill);
-        routes.add("POST", "/containers/{id}/pause", all.sending("pause", new Operation.Pause()));
-        routes.add(
-                "POST", "/containers/{id}/unpause", all.sending("unpause", new Operation.Resume()));
+        routes.add("POST", "/containers/{id}/pause", all::pause);
+        routes.add("POST", "/containers/{id}/unpause", all::unpause);
         routes.add("POST", "/containers/{id}/wait", all::await);
         routes.add("POST", "/containers/{id}/rename", all::rename);
         routes.add("POST", "/containers/{id}/update", all::update);
         routes.add("DELETE", "/containers/{id}", all::remove);
+        routes.refuse(
+                "DELETE",
+                "/containers/{id}/{link}",
+                "a link lasts as long as its container is in the network; use 'docker network disconnect'.");
     }
 
     private void inspect(HttpExchange exchange) throws DockerException, IOException {
@@ -86,7 +90,7 @@ public final class ContainerRoutes {
 
     private void create(HttpExchange exchange) throws DockerException, IOException {
         JsonObject body = new JsonObject(exchange.json());
-        if (exchange.isOnReadySocket()) {
+        if (EngineSocket.READY.isCurrent()) {
             ReadyLabel.addDefault(body, containers.images().get(body.text("Image")).config());
         }
         Container created =
@@ -200,19 +204,37 @@ public final class ContainerRoutes {
         exchange.empty(204);
     }
 
-    /** A route that sends an operation without a result to the VM. */
-    private Routes.Handler sending(String event, Operation<Operation.Done> operation) {
-        return exchange -> {
-            Container container = containers.get(exchange);
-            if (!container.vm().running()) {
-                throw new DockerException(
-                        DockerException.CONFLICT,
-                        "Container %s is not running".formatted(container.id()));
-            }
-            node.call(container.id(), operation);
-            containers.report(container, event, Map.of());
-            exchange.empty(204);
-        };
+    private void pause(HttpExchange exchange) throws DockerException, IOException {
+        Container container = containers.get(exchange);
+        requirePaused(container, false);
+        try {
+            node.call(container.id(), new Operation.Suspend());
+        } catch (CommandException e) {
+            // Its runner is of an earlier version, or it is migrating.
+            Log.debug(ContainerRoutes.class, "the suspension of a container", e);
+            node.call(container.id(), new Operation.Pause());
+        }
+        containers.report(container, "pause", Map.of());
+        exchange.empty(204);
+    }
+
+    private void unpause(HttpExchange exchange) throws DockerException, IOException {
+        Container container = containers.get(exchange);
+        requirePaused(container, true);
+        node.call(container.id(), new Operation.Resume());
+        containers.report(container, "unpause", Map.of());
+        exchange.empty(204);
+    }
+
+    private void requirePaused(Container container, boolean paused) throws DockerException {
+        if (!container.vm().running()) {
+            throw DockerException.conflict("Container %s is not running".formatted(container.id()));
+        }
+        if (Views.state(node.find(container.id())).equals("paused") != paused) {
+            throw DockerException.conflict(
+                    "Container %s is %s paused"
+                            .formatted(container.id(), paused ? "not" : "already"));
+        }
     }
 
     /**
@@ -254,6 +276,7 @@ public final class ContainerRoutes {
             throws DockerException, IOException, InterruptedException {
         Container container = containers.get(exchange);
         String name = exchange.query("name").replaceFirst("^/", "");
+        containers.requireFree(name);
         node.update(container.id(), VmUpdate.NONE.withName(name));
         containers.audit().done("vm.rename", container.vm().title() + " " + name);
         exchange.empty(204);
@@ -319,6 +342,7 @@ public final class ContainerRoutes {
                         "it stays; prune again later");
             }
         }
+        done.addAll(containers.unstored().prune(filters));
         exchange.json(200, Map.of("ContainersDeleted", done, "SpaceReclaimed", reclaimed));
     }
 }

@@ -77,6 +77,7 @@ public final class Containers implements ImageUse {
     private final Map<String, Long> begun = new ConcurrentHashMap<>();
 
     private volatile Consumer<Container> started = container -> {};
+    private volatile UnstoredContainers unstored = UnstoredContainers.NONE;
 
     /**
      * The containers of a node.
@@ -99,6 +100,25 @@ public final class Containers implements ImageUse {
     /** Sets the listener that is called after a client has started a container. */
     public void onStarted(Consumer<Container> listener) {
         started = listener;
+    }
+
+    /** Sets the containers that are no VMs. */
+    public void include(UnstoredContainers others) {
+        unstored = others;
+    }
+
+    /** The containers that are no VMs. */
+    public UnstoredContainers unstored() {
+        return unstored;
+    }
+
+    /** Finds one of those by its name or whole id; null if there is none. */
+    @Nullable ContainerFacts findUnstored(String word) {
+        return unstored.list().stream()
+                .map(UnstoredContainers.Listed::facts)
+                .filter(each -> each.name().equals(word) || each.id().equals(word))
+                .findAny()
+                .orElse(null);
     }
 
     /** The node that runs the containers. */
@@ -326,7 +346,10 @@ public final class Containers implements ImageUse {
     }
 
     /** The node refuses a name in use too, but clients match Docker's message. */
-    private void requireFree(String name) throws DockerException, IOException {
+    public void requireFree(String name) throws DockerException, IOException {
+        if (findUnstored(name) instanceof ContainerFacts other) {
+            throw nameInUse(name, other.id());
+        }
         ClusterEngines.Placement away = migrated.find(name);
         if (away != null && away.name().equals(name)) {
             throw nameInUse(name, away.id());

@@ -245,12 +245,7 @@ public final class Views {
         Map<String, @Nullable Object> endpoint = Defaults.ENDPOINT.complete(Map.of());
         endpoint.put("NetworkID", id);
         endpoint.put("EndpointID", in == null ? "" : id);
-        // Clients on the host look for published ports at the gateway of the default network.
-        endpoint.put(
-                "Gateway",
-                in == null
-                        ? ""
-                        : in.name().equals(Membership.DEFAULT) ? "127.0.0.1" : in.gateway());
+        endpoint.put("Gateway", in == null ? "" : Networks.gateway(in));
         endpoint.put("IPAddress", address);
         endpoint.put("IPPrefixLen", in == null ? 0 : Networks.prefixLength(in));
         return endpoint;

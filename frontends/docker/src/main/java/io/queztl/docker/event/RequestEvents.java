@@ -29,7 +29,8 @@ public final class RequestEvents {
         listener.accept(store(type, action, id, attributes));
     }
 
-    private synchronized EngineEvent store(
+    /** Like {@link #add}, for an event that the listener is not to receive. */
+    public synchronized EngineEvent store(
             String type, String action, String id, Map<String, String> attributes) {
         Instant time = Instant.now();
         if (!events.isEmpty() && !time.isAfter(events.lastKey())) {

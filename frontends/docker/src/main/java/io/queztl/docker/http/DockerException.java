@@ -77,4 +77,9 @@ public final class DockerException extends Exception {
     public static DockerException invalid(String message) {
         return new DockerException(BAD_REQUEST, message);
     }
+
+    /** A request that the object's present state does not allow. */
+    public static DockerException conflict(String message) {
+        return new DockerException(CONFLICT, message);
+    }
 }

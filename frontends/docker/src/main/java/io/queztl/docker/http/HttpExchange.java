@@ -41,7 +41,6 @@ public final class HttpExchange {
     private final List<String> warnings = new ArrayList<>();
     private boolean answered;
     private boolean last;
-    private boolean onReadySocket;
 
     private HttpExchange(HttpConnection connection, RequestHead head) throws RequestException {
         this.connection = connection;
@@ -77,15 +76,6 @@ public final class HttpExchange {
     }
 
     // ---- the request
-
-    /** Whether the request came through the socket whose containers get ready snapshots. */
-    public boolean isOnReadySocket() {
-        return onReadySocket;
-    }
-
-    public void onReadySocket(boolean value) {
-        onReadySocket = value;
-    }
 
     public String method() {
         return method;

@@ -57,7 +57,6 @@ public final class NetworkRoutes {
 
     // ---- lists
 
-    /** Published ports are on the loopback address, where some clients take the gateway for it. */
     private Map<String, Object> builtIn(String name) {
         Map<String, Object> members = describe(name, networks.id(name), Ages.NEVER, name, Map.of());
         members.put(
@@ -68,7 +67,7 @@ public final class NetworkRoutes {
                                 : List.of(
                                         addresses(
                                                 NetworkInfo.DEFAULT.subnet(),
-                                                "127.0.0.1",
+                                                Networks.gateway(NetworkInfo.DEFAULT),
                                                 AddressPool.of(Map.of())))));
         return members;
     }
@@ -185,6 +184,10 @@ public final class NetworkRoutes {
 
     private void inspect(HttpExchange exchange) throws DockerException, IOException {
         String word = exchange.name("id");
+        // Testcontainers for Rust asks for a container's network mode by this name.
+        if (word.equals("default") && networks.usable(word) == null) {
+            word = BRIDGE;
+        }
         for (String name : BUILT_IN) {
             if (word.equals(name) || word.length() >= 12 && networks.id(name).startsWith(word)) {
                 Map<String, Object> members = builtIn(name);

@@ -6,6 +6,7 @@ import io.queztl.api.resource.NetworkService;
 import io.queztl.base.CommandException;
 import io.queztl.docker.event.RequestEvents;
 import io.queztl.docker.http.DockerException;
+import io.queztl.docker.http.EngineSocket;
 import io.queztl.docker.image.StoredImages;
 import io.queztl.store.vm.StoredVm;
 import java.nio.charset.StandardCharsets;
@@ -117,6 +118,16 @@ public final class Networks {
         } catch (CommandException e) {
             return false;
         }
+    }
+
+    /**
+     * The gateway that a client is told. Testcontainers looks for published ports at that of the
+     * default network; on the host they are on the loopback address.
+     */
+    public static String gateway(NetworkInfo network) {
+        return network.name().equals(NetworkInfo.DEFAULT.name()) && !EngineSocket.INNER.isCurrent()
+                ? "127.0.0.1"
+                : network.gateway();
     }
 
     /** The length of a network's IPv6 prefix, in bits; 0 without one. */

@@ -16,9 +16,12 @@ import io.queztl.store.vm.StoredVm;
 import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /** Writes the folder of a saved container. */
 final class Capture {
@@ -46,22 +49,30 @@ final class Capture {
     /**
      * Saves a paused VM durably.
      *
-     * @param twin whether to save its log in place of its id
+     * @param traces for a twin, whose log is saved in place of its id: further files by their
+     *     names; else null
      * @param folder must not exist
      */
     static void save(
-            LocalNode node, StoredVm vm, List<ShareConfig> volumes, boolean twin, Path folder)
+            LocalNode node,
+            StoredVm vm,
+            List<ShareConfig> volumes,
+            @Nullable Map<String, String> traces,
+            Path folder)
             throws IOException {
         node.call(vm.id(), new Operation.Fork(folder.toString()));
         for (int i = 0; i < volumes.size(); i++) {
             TreeFile.write(volumes.get(i).folder(), SavedContainer.volume(folder, i));
         }
-        if (twin) {
+        if (traces != null) {
             SavedContainer.writeOutput(vm, folder);
+            for (Map.Entry<String, String> each : traces.entrySet()) {
+                Files.writeString(folder.resolve(each.getKey()), each.getValue());
+            }
         }
         VmSpec spec = VmSpecJson.read(vm.description(), node.home());
         new SavedContainer(
-                        twin ? null : vm.id(),
+                        traces != null ? null : vm.id(),
                         StoredImages.idOf(vm.folder()),
                         Objects.requireNonNullElse(
                                 ((Guest.Image) spec.guest()).hostName(), "localhost"),

@@ -121,7 +121,7 @@ public final class ContainerCheckpoints {
         }
         node.call(container.id(), new Operation.Pause());
         try {
-            store.make(name, folder -> Capture.save(node, container.vm(), volumes, false, folder));
+            store.make(name, folder -> Capture.save(node, container.vm(), volumes, null, folder));
             containers.report(container, "checkpoint", Map.of());
             if (exit) {
                 node.stop(container.id(), StopOptions.FORCE);

@@ -117,6 +117,7 @@ public final class SavedStarts implements ContainerRoutes.Starter {
             requireUnchanged(
                     key.equals(ReadyKey.of(TwinPlan.of(containers, container, label), vm)));
         }
+        Identity.requireUnknown(container, folder);
         Restoration files;
         try {
             files = new Restoration(container, plan.volumes(), folder);

@@ -5,18 +5,10 @@ import io.queztl.api.VmDefinition;
 import io.queztl.api.control.Operation;
 import io.queztl.api.spec.HealthCheckSpec;
 import io.queztl.base.CommandException;
-import io.queztl.base.files.DataFolder;
-import io.queztl.base.files.DemoNode;
-import io.queztl.base.files.FileTrees;
-import io.queztl.base.files.Home;
-import io.queztl.base.files.RuntimeFolder;
-import io.queztl.base.files.WorkFolder;
+import io.queztl.docker.container.TemporaryNode;
 import io.queztl.guests.oci.ImageMetadata;
 import io.queztl.guests.oci.RootDisk;
-import io.queztl.linux.Log;
-import io.queztl.node.Launcher;
 import io.queztl.node.LocalNode;
-import io.queztl.node.StartQueue;
 import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.PendingFiles;
 import io.queztl.store.vm.StoredVm;
@@ -25,11 +17,9 @@ import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -44,28 +34,14 @@ final class Twin {
     private static final long SECOND = TimeUnit.SECONDS.toNanos(1);
 
     private final TwinPlan plan;
+    private final TemporaryNode place;
     private final LocalNode node;
     private final List<ShareConfig> volumes = new ArrayList<>();
 
-    private Twin(TwinPlan plan, Path data, Path runtime) throws IOException {
+    private Twin(TwinPlan plan, TemporaryNode place) {
         this.plan = plan;
-        Home real = plan.container().home();
-        Map<String, String> variables = new HashMap<>(real.environment());
-        variables.remove(DemoNode.VARIABLE);
-        variables.put("XDG_DATA_HOME", data.toString());
-        variables.put("XDG_RUNTIME_DIR", runtime.toString());
-        Home home = new Home(variables);
-        Path kernels = DataFolder.of(real).resolve("kernels");
-        if (Files.exists(kernels)) {
-            Files.createSymbolicLink(
-                    DataFolder.createPrivate(DataFolder.of(home)).resolve("kernels"), kernels);
-        }
-        node =
-                new LocalNode(
-                        home,
-                        new Launcher(home).withParent(ProcessHandle.current().pid()),
-                        StartQueue.unlimited(),
-                        null);
+        this.place = place;
+        node = place.node();
     }
 
     /**
@@ -77,15 +53,9 @@ final class Twin {
      */
     static void save(TwinPlan plan, String key, Path folder, Runnable stalled)
             throws UnsuitableException, IOException, InterruptedException {
-        Path runtime =
-                WorkFolder.make(
-                        Files.createDirectories(
-                                RuntimeFolder.of(plan.container().home()).path().resolve("twins")),
-                        "t");
-        try {
-            new Twin(plan, folder.resolveSibling("twin"), runtime).run(key, folder, stalled);
-        } finally {
-            FileTrees.deleteQuietly(runtime);
+        try (TemporaryNode place =
+                new TemporaryNode(plan.container().home(), folder.resolveSibling("twin"))) {
+            new Twin(plan, place).run(key, folder, stalled);
         }
     }
 
@@ -93,12 +63,14 @@ final class Twin {
             throws UnsuitableException, IOException, InterruptedException {
         StoredVm vm = create();
         // This also ends every wait for a guest that does not answer.
-        Thread limit = Thread.startVirtualThread(() -> stopAfter(vm, LIMIT));
+        Thread limit = Thread.startVirtualThread(() -> place.stopAfter(vm, LIMIT));
         try (Readiness readiness = new Readiness(plan, node, vm)) {
             node.start(vm.id(), _ -> {});
             readiness.await(stalled);
+            node.call(vm.id(), new Operation.Suspend());
+            Map<String, String> traces = new TraceSearch(plan, node, vm).run(volumes);
             node.call(vm.id(), new Operation.Pause());
-            Capture.save(node, vm, volumes, true, folder);
+            Capture.save(node, vm, volumes, traces, folder);
             readiness.requireSelfContained();
             if (!ReadyKey.of(plan, vm).equals(key)) {
                 throw new IOException("its files changed while it was starting");
@@ -114,16 +86,7 @@ final class Twin {
             throw e;
         } finally {
             limit.interrupt();
-            stopAfter(vm, Duration.ZERO);
-        }
-    }
-
-    private void stopAfter(StoredVm vm, Duration delay) {
-        try {
-            Thread.sleep(delay);
-            node.stop(vm.id(), StopOptions.FORCE);
-        } catch (InterruptedException | CommandException e) {
-            Log.debug(Twin.class, "the stop of a twin", e);
+            place.stopAfter(vm, Duration.ZERO);
         }
     }
 

@@ -45,7 +45,7 @@ record TwinPlan(
         @Nullable HealthCheckSpec health,
         boolean readdressed) {
     /** The twin's host name, unless the container has chosen one. */
-    private static final String HOST_NAME = "queztl-ready";
+    static final String HOST_NAME = "queztl-ready";
 
     /** The only allowed destination. It cannot exist (RFC 2606), and all others are reported. */
     private static final List<String> NOWHERE = List.of("nowhere.invalid:1");

@@ -13,8 +13,9 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.logging.Level;
 import java.util.logging.Logger;
@@ -32,11 +33,10 @@ import org.apache.sshd.server.SshServer;
 import org.apache.sshd.server.auth.password.UserAuthPasswordFactory;
 import org.apache.sshd.server.forward.DirectTcpipFactory;
 import org.apache.sshd.server.forward.RejectAllForwardingFilter;
-import org.jspecify.annotations.Nullable;
 
 /**
- * An SSH server on the loopback address for one client of {@code ssh -R}. It closes when that
- * client leaves, or when none has logged in within ten minutes.
+ * An SSH server on the loopback address for the {@code ssh -R} of one test run. It closes when its
+ * last client leaves, or when none has logged in within ten minutes.
  */
 public final class SshForwarder implements Closeable {
     private static final Duration LOGIN_TIME = Duration.ofSeconds(30);
@@ -44,6 +44,7 @@ public final class SshForwarder implements Closeable {
     private static final int MAX_SESSIONS = 64;
     private static final long WINDOW_BYTES = 256 << 10;
     private static final int KEY_BITS = 2048;
+    private static final int SECRET_LENGTH = 16;
 
     /** A strong reference: a logger that is garbage-collected loses its level. */
     private static final Logger SSHD = Logger.getLogger("org.apache.sshd");
@@ -55,7 +56,7 @@ public final class SshForwarder implements Closeable {
     private final SshServer server;
     private final RemotePorts ports;
     private final byte[] password;
-    private final AtomicReference<@Nullable Session> client = new AtomicReference<>();
+    private final Set<Session> clients = ConcurrentHashMap.newKeySet();
     private final AtomicBoolean closed = new AtomicBoolean();
 
     private SshForwarder(String password, Consumer<Map<Integer, Integer>> listener) {
@@ -129,9 +130,14 @@ public final class SshForwarder implements Closeable {
         }
     }
 
-    private boolean logIn(String given, Session session) {
+    /**
+     * Some clients have a well-known password, so no other user of this host may follow them. The
+     * one for Go has a random password, and connects once for each port.
+     */
+    private synchronized boolean logIn(String given, Session session) {
         return MessageDigest.isEqual(given.getBytes(StandardCharsets.UTF_8), password)
-                && client.compareAndSet(null, session);
+                && (clients.isEmpty() || password.length >= SECRET_LENGTH)
+                && clients.add(session);
     }
 
     private void closeIfUnused() {
@@ -140,7 +146,7 @@ public final class SshForwarder implements Closeable {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
-        if (client.get() == null) {
+        if (clients.isEmpty()) {
             close();
         }
     }
@@ -150,9 +156,9 @@ public final class SshForwarder implements Closeable {
         @Override
         public void sessionCreated(Session created) {
             List<? extends Session> all = server.getActiveSessions();
-            if (all.size() > MAX_SESSIONS) {
+            if (all.size() - clients.size() > MAX_SESSIONS) {
                 all.stream()
-                        .filter(each -> each != client.get())
+                        .filter(each -> !clients.contains(each))
                         .min(Comparator.comparingLong(each -> each.getIoSession().getId()))
                         .ifPresent(oldest -> oldest.close(true));
             }
@@ -160,7 +166,8 @@ public final class SshForwarder implements Closeable {
 
         @Override
         public void sessionClosed(Session session) {
-            if (session == client.get()) {
+            if (clients.contains(session)
+                    && clients.stream().allMatch(each -> each.equals(session) || !each.isOpen())) {
                 // Not on this thread, which belongs to the server that is stopped.
                 Thread.ofVirtual().name("queztl-ssh-end").start(SshForwarder.this::close);
             }

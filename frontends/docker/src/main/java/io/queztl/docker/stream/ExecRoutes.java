@@ -253,7 +253,8 @@ public final class ExecRoutes {
                 terminal ? (long) size.columns() : null,
                 false,
                 detached,
-                request.flag("Privileged"));
+                request.flag("Privileged"),
+                !request.flag("AttachStdin"));
     }
 
     private static OutputStream stream(HttpConnection connection, boolean raw, int kind) {

@@ -1,6 +1,7 @@
 package io.queztl.docker.testcontainers;
 
 import io.queztl.base.CommandException;
+import io.queztl.base.process.Durations;
 import io.queztl.base.process.ServiceLoop;
 import io.queztl.docker.cluster.ContainerQuery;
 import io.queztl.docker.cluster.MigratedContainers;
@@ -17,15 +18,16 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -34,9 +36,8 @@ import org.jspecify.annotations.Nullable;
  * VM. Tests hold a connection to it; shortly after the last one closes, it deletes everything that
  * they created.
  */
-final class Reaper implements BuiltinContainer {
-    private static final long FIRST_SECONDS = 60;
-    private static final long AGAIN_SECONDS = 10;
+final class Reaper implements BuiltinService {
+
     private static final int MAX_LINE = 1 << 16;
 
     /** Limits for the clients that have not named this container's session. */
@@ -47,6 +48,8 @@ final class Reaper implements BuiltinContainer {
 
     private final Containers containers;
     private final String name;
+    private final Timeouts timeouts;
+    private final Consumer<Map<String, String>> builtins;
     private final PendingConnections strangers = new PendingConnections(MAX_STRANGERS);
 
     private final ReentrantLock lock = new ReentrantLock();
@@ -62,14 +65,60 @@ final class Reaper implements BuiltinContainer {
 
     private boolean hasOwner;
     private boolean closed;
+    private boolean paused;
     private @Nullable ServerSocket listener;
+
+    /** How long it waits for its first client, and for another one after the last has left. */
+    record Timeouts(Duration first, Duration again) {
+        static final Timeouts DEFAULT =
+                new Timeouts(Duration.ofSeconds(60), Duration.ofSeconds(10));
+
+        /** Reads Ryuk's variables. */
+        static Timeouts of(BuiltinContainer container) {
+            return new Timeouts(
+                    read(container, "RYUK_CONNECTION_TIMEOUT", DEFAULT.first),
+                    read(container, "RYUK_RECONNECTION_TIMEOUT", DEFAULT.again));
+        }
+
+        private static Duration read(
+                BuiltinContainer container, String variable, Duration otherwise) {
+            String text = container.variable(variable);
+            if (text.isEmpty()) {
+                return otherwise;
+            }
+            if (!(Durations.parse(text) instanceof Duration duration)) {
+                throw CommandException.usage(
+                        "invalid value '%s' of %s; expected a duration such as 10s or 1m30s."
+                                .formatted(text, variable));
+            }
+            return duration;
+        }
+    }
 
     /**
      * @param name of the container, which clients end with that of their session
+     * @param builtins removes the built-in containers that have some labels
      */
-    Reaper(Containers containers, String name) {
+    Reaper(
+            Containers containers,
+            String name,
+            Timeouts timeouts,
+            Consumer<Map<String, String>> builtins) {
         this.containers = containers;
         this.name = name;
+        this.timeouts = timeouts;
+        this.builtins = builtins;
+    }
+
+    @Override
+    public void pause(boolean value) {
+        lock.lock();
+        try {
+            paused = value;
+            changed.signalAll();
+        } finally {
+            lock.unlock();
+        }
     }
 
     @Override
@@ -169,7 +218,7 @@ final class Reaper implements BuiltinContainer {
                 if (labels == null) {
                     return;
                 }
-                String session = BuiltinContainers.session(labels);
+                String session = Sessions.ofFilter(labels);
                 if (role != Role.OWNER && session.length() < LONG) {
                     return;
                 }
@@ -241,10 +290,10 @@ final class Reaper implements BuiltinContainer {
      */
     private void await() {
         try {
-            if (awaitNone(() -> hasOwner ? owners : others, FIRST_SECONDS)) {
+            if (awaitNone(() -> hasOwner ? owners : others, timeouts.first)) {
                 do {
                     reap();
-                } while (isInUse() && awaitNone(() -> owners + others, AGAIN_SECONDS));
+                } while (isInUse() && awaitNone(() -> owners + others, timeouts.again));
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -256,18 +305,18 @@ final class Reaper implements BuiltinContainer {
     /**
      * Waits until there have been no such clients for a while; returns false if this was closed.
      */
-    private boolean awaitNone(IntSupplier clients, long seconds) throws InterruptedException {
+    private boolean awaitNone(IntSupplier clients, Duration time) throws InterruptedException {
         lock.lock();
         try {
-            long left = TimeUnit.SECONDS.toNanos(seconds);
+            long left = time.toNanos();
             while (!closed && left > 0) {
-                if (clients.getAsInt() > 0) {
+                if (paused || clients.getAsInt() > 0) {
                     changed.await();
-                    left = TimeUnit.SECONDS.toNanos(AGAIN_SECONDS);
+                    left = timeouts.again.toNanos();
                 } else {
                     left = changed.awaitNanos(left);
                     if (!ownFilters.isEmpty()) {
-                        left = Math.min(left, TimeUnit.SECONDS.toNanos(AGAIN_SECONDS));
+                        left = Math.min(left, timeouts.again.toNanos());
                     }
                 }
             }
@@ -308,6 +357,7 @@ final class Reaper implements BuiltinContainer {
                     }
                 }
                 removeMigrated(labels, here);
+                builtins.accept(labels);
                 containers.networks().removeUnused(labels);
                 containers.volumes().removeUnused(labels);
                 containers.images().removeUnused(containers, labels);

@@ -191,19 +191,10 @@ class RoutesTest {
         assertThat(post(routes, "/containers/way/start", "")).contains("HTTP/1.1 204");
         assertThat(all.needed()).isTrue();
         assertThat(ask(routes, "GET /containers/way/json HTTP/1.1\r\n\r\n"))
-                .contains("\"Running\":true", "\"22/tcp\":[", "\"IPAddress\":\"gateway\"");
-        assertThat(post(routes, "/containers/way/exec", "{\"Cmd\":[\"ls\"]}")).contains("501");
-        assertThat(ask(routes, "DELETE /containers/way HTTP/1.1\r\n\r\n")).contains("204");
+                .contains("\"Running\":true", "\"22/tcp\":[", "\"IPAddress\":\"10.87.0.1\"");
+        assertThat(ask(routes, "DELETE /containers/way HTTP/1.1\r\n\r\n")).contains("409");
+        assertThat(ask(routes, "DELETE /containers/way?force=1 HTTP/1.1\r\n\r\n")).contains("204");
         assertThat(all.needed()).isFalse();
-    }
-
-    @Test
-    void containersThatAreReused_areOfAnyTests() {
-        assertThat(BuiltinContainers.isOf("1", Map.of("org.testcontainers.sessionId", "1")))
-                .isTrue();
-        assertThat(BuiltinContainers.isOf("1", Map.of("org.testcontainers.sessionId", "2")))
-                .isFalse();
-        assertThat(BuiltinContainers.isOf("1", Map.of("org.testcontainers.hash", "2"))).isTrue();
     }
 
     @ParameterizedTest

@@ -21,7 +21,12 @@ class ReaperTest {
     private static final String OWN = "0123456789abcdef";
     private static final String PROJECT = "label=com.docker.compose.project%3Dshop";
 
-    private final Reaper reaper = new Reaper(TestEngine.containers(), "testcontainers-ryuk-" + OWN);
+    private final Reaper reaper =
+            new Reaper(
+                    TestEngine.containers(),
+                    "testcontainers-ryuk-" + OWN,
+                    Reaper.Timeouts.DEFAULT,
+                    _ -> {});
 
     @BeforeEach
     void start() throws IOException {
@@ -52,11 +57,12 @@ class ReaperTest {
             delimiter = '|',
             textBlock =
                     """
-                    label=org.testcontainers.sessionId%3D0123456789abcdef0&label=a%3Db | 1
-                    label=org.testcontainers.session-id%3D0123456789ab                 | 1
+                            label=org.testcontainers.sessionId%3D0123456789abcdef0&label=a%3Db | 1
+                            label=org.testcontainers.session-id%3D0123456789ab                 | 1
+                            label=org.testcontainers.resource-reaper-session=0123456789ab      | 1
                     label=org.testcontainers.sessionId%3D1                             | 0
-                    label=org.testcontainers%3Dtrue                                    | 0
-                    name=x&label=org.testcontainers.sessionId%3D0123456789abcdef0      | 0
+                            label=org.testcontainers%3Dtrue                                    | 0
+                            name=x&label=org.testcontainers.sessionId%3D0123456789abcdef0      | 0
                     """)
     void firstLine_mustNameASession(String line, int count) throws IOException {
         assertThat(taken(line)).isEqualTo(count);

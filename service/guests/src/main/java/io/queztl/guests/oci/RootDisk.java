@@ -110,7 +110,7 @@ public final class RootDisk {
      *
      * @param folder the VM's folder
      */
-    static void over(Path disk, ImageFormat format, Path folder) {
+    public static void over(Path disk, ImageFormat format, Path folder) {
         Path file = folder.resolve(OF_VM);
         String _ = overlay(disk, format, file);
         boolean _ = Images.record(file, ImageFormat.QCOW2);

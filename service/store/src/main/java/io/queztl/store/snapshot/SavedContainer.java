@@ -41,7 +41,7 @@ public record SavedContainer(
         Map<String, Long> checksums) {
     private static final String FILE = "saved.json";
     private static final String OUTPUT = "output";
-    private static final String SUMMED = "output|volume\\d+|disk\\d+\\.qcow2";
+    private static final String SUMMED = "output|learnt-\\w+|volume\\d+|disk\\d+\\.qcow2";
     private static final int MAX_OUTPUT = 16 << 20;
 
     /** Whether a snapshot's folder is that of a saved container. */

@@ -1,7 +1,10 @@
 package io.queztl.e2e.docker;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.within;
+import static org.assertj.core.api.Assertions.withinPercentage;
 
+import io.queztl.linux.UsableMemory;
 import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -13,10 +16,20 @@ class ContainerSizeTest extends DockerFixture {
     /** Fills a buffer of so many MiB. */
     private static final String NEEDS = "busybox dd if=/dev/zero of=/dev/null count=1 bs=%dM";
 
+    /** What sysinfo(2) reports, in MiB. */
+    private static final String FREE_TOTAL = "busybox free -m | busybox awk '/Mem:/ { print $2 }'";
+
     private static final String DISK_MIB = "busybox df -m / | busybox awk 'END { print $%d }'";
 
     private String inBox(String script) throws Exception {
         return done("exec", "box", "sh", "-c", script).strip();
+    }
+
+    /** A line of /proc/meminfo, in MiB. */
+    private long memoryInBox(String name) throws Exception {
+        return Long.parseLong(
+                        inBox("grep ^%s: /proc/meminfo".formatted(name)).replaceAll("\\D", ""))
+                >> 10;
     }
 
     private int statusInBox(int mebibytes) throws Exception {
@@ -43,10 +56,18 @@ class ContainerSizeTest extends DockerFixture {
                         "1048576",
                         "99");
         assertThat(Long.parseLong(inBox(DISK_MIB.formatted(2)))).isBetween(20_000L, 21_000L);
+        long total = memoryInBox("MemTotal");
+        assertThat(total)
+                .isCloseTo(UsableMemory.measure().totalBytes() >> 20, withinPercentage(20));
+        assertThat(Long.parseLong(inBox(FREE_TOTAL))).isCloseTo(total, within(2L));
+        assertThat(memoryInBox("MemAvailable")).isBetween(total - 256, total);
         assertThat(statusInBox(1200)).isZero();
-
+        // It is higher while a slot is being plugged.
+        inBox("until [ $(%s) -le %d ]; do sleep .1; done".formatted(FREE_TOTAL, total + 2));
+        assertThat(memoryInBox("MemTotal")).isGreaterThan(total - 2);
         done("update", "-m", "64m", "box");
         inBox("until grep 67108864 /sys/fs/cgroup/memory.max; do sleep .1; done");
+        assertThat(memoryInBox("MemFree")).isLessThan(memoryInBox("MemTotal")).isLessThan(total);
         assertThat(statusInBox(200)).isEqualTo(137);
         inBox("sleep .5"); // the report may follow the status
         assertThat(

@@ -9,7 +9,11 @@ import io.queztl.e2e.support.RawHttp;
 import io.queztl.store.network.NetworkFolders;
 import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.VmStore;
+import java.io.InputStream;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.net.StandardProtocolFamily;
+import java.net.URI;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
@@ -30,7 +34,7 @@ class DefaultNetworkTest extends DockerFixture {
                 "--name=web",
                 "-e",
                 "A=1",
-                "--expose=80",
+                "-p=80",
                 image,
                 "sh",
                 "-c",
@@ -43,6 +47,7 @@ class DefaultNetworkTest extends DockerFixture {
                 Files.writeString(files.resolve("index.html"), "hello\n").toString(),
                 "web:/www");
         assertThat(done("cp", "web:/www/index.html", "-")).contains("hello").doesNotContain("old");
+        assertThat(done("diff", "web").lines()).containsExactly("A /www", "A /www/index.html");
         done("start", "web");
 
         String request =
@@ -70,6 +75,17 @@ class DefaultNetworkTest extends DockerFixture {
         assertThat(linked.out().lines())
                 .as(linked.err())
                 .containsExactly("hello", "hello", "tcp://" + address + ":80 1", "1");
+        int port = Integer.parseInt(done("port", "web", "80").strip().replaceFirst(".*:", ""));
+        try (InputStream page = URI.create("http://[::1]:" + port).toURL().openStream();
+                ServerSocket other = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            assertThat(page).hasContent("hello\n");
+            String gateway =
+                    "wget -qO- 10.87.0.1:%d; wget -qO- 10.87.0.1:%d"
+                            .formatted(port, other.getLocalPort());
+            Queztl.Result reached = docker("", "run", "--rm", image, "sh", "-c", gateway);
+            assertThat(reached.out()).isEqualTo("hello\n");
+            assertThat(reached.err()).contains("can't connect");
+        }
         done("rm", "-f", "web");
     }
 

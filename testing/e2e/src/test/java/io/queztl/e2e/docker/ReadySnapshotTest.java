@@ -206,6 +206,25 @@ class ReadySnapshotTest extends DockerFixture {
     }
 
     @Test
+    void serverThatKnowsItsTwin_startsAsUsualWhereOthersCouldAsk() throws Exception {
+        line("network create peers");
+        String inFile = "uname -n >/data/index.html; exec httpd -f -h /data";
+        assertThat(snapshot(run(READY + "-v /data", inFile))).isNotEmpty();
+        String named = run(READY + "-v /data --network peers", inFile);
+        assertThat(reason(named)).contains("host name in its volume at /data");
+        assertThat(
+                        snapshot(
+                                run(
+                                        READY
+                                                + "-l io.queztl.ready.announces=false -v /data --network peers",
+                                        inFile)))
+                .isNotEmpty();
+
+        String inMemory = "own=$(busybox hostname -i); httpd; while :; do sleep 1000; done";
+        assertThat(reason(run(READY, inMemory))).contains("address in its memory");
+    }
+
+    @Test
     void checkpoint_returnsMemoryDiskAndAnonymousVolumes() throws Exception {
         String write = "for f in /dev/shm/f /f /data/f /named/f; do echo -n %s >$f; done";
         String read = "cat /dev/shm/f /f /data/f /named/f";
