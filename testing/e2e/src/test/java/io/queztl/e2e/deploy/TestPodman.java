@@ -22,12 +22,13 @@ import org.jspecify.annotations.Nullable;
  * Podman with a store and a network namespace of its own, so that its images, bridges and firewall
  * rules are not the host's, and its containers reach nothing else.
  */
-final class TestPodman implements AutoCloseable {
+public final class TestPodman implements AutoCloseable {
     private final Namespace namespace;
     private final Path folder;
     private @Nullable Process service;
 
-    TestPodman() throws IOException, InterruptedException {
+    /** Skips the test where podman cannot run. */
+    public TestPodman() throws IOException, InterruptedException {
         for (String tool : List.of("podman", "runc", "iptables", "nsenter", "docker-compose")) {
             Prerequisites.require(Files.exists(Tool.find(tool)), "there is no command " + tool);
         }
@@ -86,8 +87,8 @@ final class TestPodman implements AutoCloseable {
         return result.out();
     }
 
-    /** Runs Docker Compose on {@code deploy/compose.yaml}, with Podman as its engine. */
-    void compose(String... arguments) throws Exception {
+    /** Returns the socket on which it serves Docker's API. */
+    public Path socket() throws Exception {
         Path socket = folder.resolve("socket");
         if (service == null) {
             service =
@@ -97,6 +98,12 @@ final class TestPodman implements AutoCloseable {
                             .start();
             await("Podman's socket", () -> Files.exists(socket));
         }
+        return socket;
+    }
+
+    /** Runs Docker Compose on {@code deploy/compose.yaml}, with Podman as its engine. */
+    void compose(String... arguments) throws Exception {
+        Path socket = socket();
         ProcessBuilder builder =
                 new ProcessBuilder(
                         "docker-compose",

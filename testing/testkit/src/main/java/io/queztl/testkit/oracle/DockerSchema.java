@@ -7,7 +7,9 @@ import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 
 /**
@@ -78,6 +80,20 @@ public final class DockerSchema {
      */
     public List<String> response(String route) {
         return fields(route + "\tresponse\t");
+    }
+
+    /**
+     * Returns the types of the values in a response.
+     *
+     * @return by paths such as {@code [].Labels.*}; that of the whole response is empty
+     */
+    public Map<String, String> types(String route, int status) {
+        Map<String, String> types = new HashMap<>();
+        for (String field : fields(route + "\t" + status + "\t")) {
+            int space = field.lastIndexOf(' ');
+            types.put(field.substring(0, space), field.substring(space + 1));
+        }
+        return types;
     }
 
     private List<String> fields(String prefix) {

@@ -1,4 +1,7 @@
-"""Prints the fields of a Swagger 2 file, one a line: METHOD /path, request or response, field."""
+"""Prints the fields of a Swagger 2 file, one a line: METHOD /path, request or response, field.
+
+For the types of a response, the second column is its status, and the field is followed by its type.
+"""
 import sys
 
 import yaml
@@ -24,6 +27,22 @@ def leaves(schema, path):
     return found or ([path] if path else [])
 
 
+def types(schema, path):
+    """Yields the path and the type of each value in a schema; [] is any element."""
+    while "$ref" in schema:
+        schema = API["definitions"][schema["$ref"].split("/")[-1]]
+    if "type" in schema:
+        yield path, schema["type"]
+    for part in schema.get("allOf", []):
+        yield from types(part, path)
+    for name, member in schema.get("properties", {}).items():
+        yield from types(member, f"{path}.{name}")
+    if "items" in schema:
+        yield from types(schema["items"], path + "[]")
+    if isinstance(schema.get("additionalProperties"), dict):
+        yield from types(schema["additionalProperties"], path + ".*")
+
+
 for route, methods in API["paths"].items():
     for method, operation in methods.items():
         rows = []
@@ -36,3 +55,6 @@ for route, methods in API["paths"].items():
         rows += [("response", each) for each in leaves(answer, [])]
         for direction, field in rows:
             print(f"{method.upper()} {route}", direction, ".".join(field), sep="\t")
+        for status, response in operation["responses"].items():
+            for path, kind in types(response.get("schema", {}), ""):
+                print(f"{method.upper()} {route}", status, f"{path} {kind}", sep="\t")

@@ -1,0 +1,195 @@
+package io.queztl.e2e.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.e2e.deploy.TestPodman;
+import io.queztl.e2e.support.Launcher;
+import io.queztl.e2e.support.OwnFolders;
+import io.queztl.e2e.support.Tool;
+import io.queztl.testkit.oracle.DockerSchema;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.TreeSet;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import tools.jackson.databind.JsonNode;
+
+/** Runs seeds on a Queztl and a podman, both of its own. */
+final class Comparison implements AutoCloseable {
+    private static final int ROUNDS = 100;
+
+    private final Names names =
+            new Names("localhost/oracle%d-".formatted(ProcessHandle.current().pid()));
+    private final Differences known = new Differences();
+    private final SchemaCheck schema = new SchemaCheck(DockerSchema.load());
+    private final TestPodman testPodman = new TestPodman();
+    private final ExecutorService clients = Executors.newVirtualThreadPerTaskExecutor();
+    private final Path folder;
+    private final Engine queztl;
+    private final Engine podman;
+
+    /**
+     * The result of one seed.
+     *
+     * @param steps each with what it has sent, and the differences that it has seen
+     */
+    record Result(List<String> steps, Set<String> unlisted) {}
+
+    /** Starts both engines; Queztl's has its files in a folder. */
+    Comparison(Launcher launcher, Path folder) throws Exception {
+        this.folder = folder;
+        ProcessBuilder command = new ProcessBuilder(launcher.command(List.of(), "docker"));
+        command.environment()
+                .putAll(
+                        Map.of(
+                                "XDG_RUNTIME_DIR",
+                                folder.toString(),
+                                "XDG_DATA_HOME",
+                                folder.toString()));
+        Tool.run(command);
+        queztl = new Engine(folder.resolve("queztl/docker-engine"), bound("queztl"), schema);
+        podman = new Engine(testPodman.socket(), bound("podman"), null);
+        byte[] image = BaseImage.archive(names.base());
+        for (Engine engine : List.of(queztl, podman)) {
+            Reply reply = engine.ask("POST /images/load", "", image);
+            assertThat(reply.text()).contains("Loaded image");
+        }
+    }
+
+    private Path bound(String engine) throws IOException {
+        Path bound = Files.createDirectory(folder.resolve("bound-" + engine));
+        return Files.setPosixFilePermissions(bound, PosixFilePermissions.fromString("rwxrwxrwx"));
+    }
+
+    Result run(long seed) throws Exception {
+        // Neighbouring seeds would begin alike.
+        Random random = new Random(new SplittableRandom(seed).nextLong());
+        Generator generator = new Generator(random, names);
+        Result result = new Result(new ArrayList<>(), new TreeSet<>());
+        boolean agree = false;
+        for (int i = 0; i < ROUNDS; i++) {
+            if (!agree) {
+                clear();
+                for (String network : Names.NETWORKS) {
+                    perform(
+                            List.of(new ObjectSteps(random, names).createNetwork(network)),
+                            Map.of(),
+                            result);
+                }
+            }
+            Map<String, String> states = new HashMap<>();
+            for (String name : Names.CONTAINERS) {
+                states.put(name, queztl.state(name));
+            }
+            agree = perform(generator.round(name -> states.getOrDefault(name, "")), states, result);
+        }
+        return result;
+    }
+
+    /** Returns false if the engines no longer have the same objects. */
+    private boolean perform(List<Step> steps, Map<String, String> states, Result result)
+            throws Exception {
+        List<Future<Observation>> own = steps.stream().map(step -> begin(step, queztl)).toList();
+        List<Future<Observation>> other = steps.stream().map(step -> begin(step, podman)).toList();
+        Instant begun = Instant.now();
+        boolean agree = true;
+        for (int i = 0; i < steps.size(); i++) {
+            Step step = steps.get(i);
+            String title =
+                    step.kind()
+                            + (states.get(step.subject()) instanceof String state
+                                    ? " on " + state
+                                    : "");
+            result.steps.add(
+                    "%s%s: %s %s"
+                            .formatted(i == 0 ? "" : "& ", title, step.subject(), step.detail()));
+            Observation seen = own.get(i).get();
+            long t1 = Duration.between(begun, Instant.now()).toMillis();
+            Observation expected = other.get(i).get();
+            result.steps.add(
+                    "TIME "
+                            + t1
+                            + " "
+                            + Duration.between(begun, Instant.now()).toMillis()
+                            + " "
+                            + title);
+            for (String difference : seen.differencesFrom(expected)) {
+                note(title + ": " + difference, seen.message() + " " + expected.message(), result);
+            }
+            agree &=
+                    seen.succeeded() == expected.succeeded()
+                            && seen.get("state").equals(expected.get("state"));
+        }
+        schema.takeErrors().forEach(error -> note("schema: " + error, "", result));
+        return agree;
+    }
+
+    private void note(String difference, String messages, Result result) {
+        boolean listed = known.isListed(difference);
+        result.steps.add(
+                "    %s %s %s".formatted(listed ? "(listed)" : "DIFFERS", difference, messages));
+        if (!listed) {
+            result.unlisted.add(difference);
+        }
+    }
+
+    private Future<Observation> begin(Step step, Engine engine) {
+        return clients.submit(() -> {
+            Observation seen = new Observation();
+            try {
+                step.action().perform(engine, seen);
+            } catch (IOException | RuntimeException e) {
+                // With the engine in it, this never agrees.
+                seen.put(Observation.STATUS, engine.bound().getFileName() + " " + e);
+            }
+            if (Names.CONTAINERS.contains(step.subject())) {
+                seen.put("state", engine.state(step.subject()));
+            }
+            return seen;
+        });
+    }
+
+    /** Deletes all but the first image. */
+    private void clear() throws IOException {
+        for (Engine engine : List.of(queztl, podman)) {
+            for (JsonNode container : engine.ask("GET /containers/json?all=1", "").json()) {
+                String id = container.path("Id").asString("");
+                engine.ask("POST /containers/{id}/unpause", id);
+                Reply reply = engine.ask("DELETE /containers/{id}?force=1&v=1", id);
+                assertThat(reply.ok()).as(reply.text()).isTrue();
+            }
+            for (String volume : engine.ask("GET /volumes", "").json().findValuesAsString("Name")) {
+                engine.ask("DELETE /volumes/{name}", volume);
+            }
+            for (String network : Names.NETWORKS) {
+                engine.ask("DELETE /networks/{id}", network);
+            }
+            for (String image : names.images()) {
+                engine.ask("DELETE /images/{name}", image);
+            }
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        clients.shutdownNow();
+        try (testPodman) {
+            clear();
+            queztl.ask("DELETE /images/{name}", names.base());
+        } finally {
+            OwnFolders.endProcesses(folder);
+        }
+    }
+}
