@@ -12,6 +12,7 @@ import java.nio.file.Path;
  * @param specialDevice of a device node, likewise
  * @param modifiedNanos nanoseconds within {@code modified}, which is in seconds; so the others
  * @param born the time of its creation in nanoseconds; 0 if the file system keeps none
+ * @param mount the ID of the mount through which it was reached; 0 before Linux 5.8
  */
 public record FileStatus(
         int mode,
@@ -30,11 +31,12 @@ public record FileStatus(
         int modifiedNanos,
         long changed,
         int changedNanos,
-        long born) {
-    private static final int STATX_BTIME = 0x800;
+        long born,
+        long mount) {
+    private static final int STATX_BTIME = 0x800, STATX_MNT_ID = 0x1000;
 
     /** With STATX_BASIC_STATS. */
-    static final int MASK = 0x7ff | STATX_BTIME;
+    static final int MASK = 0x7ff | STATX_BTIME | STATX_MNT_ID;
 
     private static final int TYPE = 0170000;
 
@@ -82,9 +84,8 @@ public record FileStatus(
                 s.getInt(120),
                 s.getLong(96),
                 s.getInt(104),
-                (s.getInt(0) & STATX_BTIME) == 0
-                        ? 0
-                        : s.getLong(80) * 1_000_000_000 + s.getInt(88));
+                (s.getInt(0) & STATX_BTIME) == 0 ? 0 : s.getLong(80) * 1_000_000_000 + s.getInt(88),
+                (s.getInt(0) & STATX_MNT_ID) == 0 ? 0 : s.getLong(144));
     }
 
     private static long device(ByteBuffer s, int offset) {

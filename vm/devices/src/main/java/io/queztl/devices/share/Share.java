@@ -44,6 +44,7 @@ public final class Share implements AutoCloseable {
     private final boolean readOnly;
     private final long home;
     private final long homeInode;
+    private final long homeMount;
     private final boolean overlay;
     private final boolean inMemory;
     private final Notes notes;
@@ -74,6 +75,7 @@ public final class Share implements AutoCloseable {
             FileStatus status = root.status();
             home = status.device();
             homeInode = status.inode();
+            homeMount = status.mount();
             FileSystemStatus fileSystem = root.fileSystem();
             overlay = fileSystem.isOverlay();
             inMemory = fileSystem.isInMemory();
@@ -128,6 +130,11 @@ public final class Share implements AutoCloseable {
     /** Whether the host is known to write a file's dirty pages back. */
     public boolean isOnDisk(FileStatus status) {
         return !inMemory && status.device() == home;
+    }
+
+    /** Whether a file is on a mount beneath the folder, which a descriptor of it keeps busy. */
+    public boolean isOnOtherMount(FileStatus status) {
+        return status.mount() != homeMount || status.device() != home;
     }
 
     /** The host's folder. */

@@ -42,7 +42,7 @@ final class Pins {
     void add(int node, Entry file, FileStatus status) {
         boolean directory = status.type() == FileStatus.DIRECTORY;
         if (get(node) == null
-                && status.device() == share.home()
+                && !share.isOnOtherMount(status)
                 && (directory || pinsFiles && status.size() <= LARGEST_FILE)) {
             put(
                     directory ? lasting : brief,

@@ -203,7 +203,7 @@ final class NinePServer {
                 status = entry.status();
                 reply.qid(status, session.share.home());
             }
-            if (entry != null && status != null) {
+            if (entry != null && status != null && !session.share.isOnOtherMount(status)) {
                 session.lastFound.keep(node, entry, status);
                 entry = null;
             }
