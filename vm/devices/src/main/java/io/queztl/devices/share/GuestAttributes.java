@@ -8,45 +8,66 @@ import io.queztl.linux.HostFolder.Entry;
 import io.queztl.linux.HostFolder.Inode;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A guest's extended attributes. Those of {@code user} are the host's own. Those of {@code
- * security} and {@code trusted}, and the names that Queztl uses, are stored under a prefix, where
- * they mean nothing to the host. Names and values have a byte in each character.
+ * security} and {@code trusted}, {@link GuestAcls ACLs}, and the names that Queztl uses, are stored
+ * under a prefix, where they mean nothing to the host. Names and values have a byte in each
+ * character.
  */
 public final class GuestAttributes {
-    private static final String PREFIX = Notes.ATTRIBUTE + ".guest.";
+    /** Follows the name of a file's {@link Notes note} in the prefix. */
+    private static final String GUEST = ".guest.";
 
     private GuestAttributes() {}
 
-    /** The host's name for a guest's; null if the namespace is not supported. */
-    private static @Nullable String hostName(String name) {
-        boolean reserved = name.equals(Notes.ATTRIBUTE) || name.startsWith(Notes.ATTRIBUTE + ".");
-        if (reserved || name.startsWith("security.") || name.startsWith("trusted.")) {
-            return PREFIX + name;
-        }
-        return name.startsWith("user.") ? name : null;
+    private static boolean needsPrefix(String name) {
+        return name.equals(Notes.ATTRIBUTE)
+                || name.startsWith(Notes.ATTRIBUTE + ".")
+                || name.startsWith("security.")
+                || name.startsWith("trusted.")
+                || GuestAcls.isName(name);
     }
 
-    private static String supported(String name) {
-        if (hostName(name) instanceof String stored) {
-            return stored;
-        }
-        throw new ShareException(EOPNOTSUPP);
+    private static boolean isSupported(String name) {
+        return name.startsWith("user.") || needsPrefix(name);
     }
 
-    /** Another host user could give their own files any attribute under the prefix. */
-    private static boolean counts(Share share, FileStatus status, String hostName) {
-        return Notes.hasAttributes(status)
-                && (!hostName.startsWith(PREFIX) || share.notes().ours(status));
+    private static void checkSupported(String name) {
+        if (!isSupported(name)) {
+            throw new ShareException(EOPNOTSUPP);
+        }
+    }
+
+    /** The host's name for a guest's; null if the file can have no such attribute. */
+    private static @Nullable String hostName(Share share, FileStatus status, String name) {
+        if (!Notes.hasAttributes(status) || !isSupported(name)) {
+            return null;
+        }
+        if (!needsPrefix(name)) {
+            return name;
+        }
+        return share.notes().attributeOf(status) instanceof String note
+                ? note + GUEST + name
+                : null;
+    }
+
+    /** The host's name of an attribute that the file has; else null. It need not be readable. */
+    private static @Nullable String stored(Share share, Entry file, String name) {
+        for (String stored : file.attributeNames()) {
+            if (stored.endsWith(name) && stored.equals(hostName(share, file.status(), name))) {
+                return stored;
+            }
+        }
+        return null;
     }
 
     /** Returns a value; null if there is none. */
     public static @Nullable String get(Share share, Entry file, String name) {
-        String stored = supported(name);
-        // Linux asks before each write, also to a file that cannot be read.
-        if (!file.attributeNames().contains(stored) || !counts(share, file.status(), stored)) {
+        checkSupported(name);
+        if (!(stored(share, file, name) instanceof String stored)) {
             return null;
         }
         List<String> value = share.entitled(file, () -> valueOf(file, stored));
@@ -60,10 +81,12 @@ public final class GuestAttributes {
     /** Returns the names. */
     public static List<String> list(Share share, Entry file) {
         FileStatus status = file.status();
+        String prefix =
+                share.notes().attributeOf(status) instanceof String note ? note + GUEST : "";
         List<String> names = new ArrayList<>();
         for (String stored : file.attributeNames()) {
-            String name = stored.startsWith(PREFIX) ? stored.substring(PREFIX.length()) : stored;
-            if (stored.equals(hostName(name)) && counts(share, status, stored)) {
+            String name = stored.startsWith(prefix) ? stored.substring(prefix.length()) : stored;
+            if (stored.equals(hostName(share, status, name))) {
                 names.add(name);
             }
         }
@@ -72,10 +95,10 @@ public final class GuestAttributes {
 
     /** Sets a value, with the flags of {@code setxattr(2)}. */
     public static void set(Share share, Entry file, String name, String value, int flags) {
-        String stored = supported(name);
+        checkSupported(name);
         share.checkWritable();
         FileStatus status = file.status();
-        if (!counts(share, status, stored)) {
+        if (!(hostName(share, status, name) instanceof String stored)) {
             throw new ShareException(Notes.hasAttributes(status) ? EPERM : EOPNOTSUPP);
         }
         share.change(file, () -> file.setAttribute(stored, value, flags));
@@ -83,10 +106,26 @@ public final class GuestAttributes {
 
     /** Removes one; returns false if there was none. */
     public static boolean remove(Share share, Entry file, String name) {
-        String stored = supported(name);
+        checkSupported(name);
         share.checkWritable();
-        return file.attributeNames().contains(stored)
-                && counts(share, file.status(), stored)
+        return stored(share, file, name) instanceof String stored
                 && share.entitled(file, () -> file.removeAttribute(stored));
+    }
+
+    /**
+     * Makes the attributes for a copy of another user's file those that a guest sees of it.
+     *
+     * @param note the attribute for the original's note, or null
+     */
+    static void adopt(Inode original, @Nullable String note, Map<String, String> copy) {
+        copy.keySet().removeIf(name -> name.startsWith(Notes.ATTRIBUTE + GUEST));
+        if (note == null) {
+            return;
+        }
+        for (String name : original.attributeNames()) {
+            if (name.startsWith(note + GUEST) && original.attribute(name) instanceof String value) {
+                copy.put(Notes.ATTRIBUTE + name.substring(note.length()), value);
+            }
+        }
     }
 }

@@ -17,14 +17,20 @@ import org.jspecify.annotations.Nullable;
  * runs the VM and none is a trap: another owner, the set-id bits, the type of a FIFO, socket or
  * device. It is noted in the extended attribute {@value #ATTRIBUTE} of the file, so that the next
  * VM knows it, too; where the host keeps no such attributes, as for symbolic links, in memory.
+ *
+ * <p>Another host user could give their own files any such attribute, so it does not count there.
+ * If root runs the VM, those files have {@value #ROOT_ATTRIBUTE}, which only root can write.
  */
 public final class Notes {
     /** The extended attribute that has a {@link Note}. */
     public static final String ATTRIBUTE = "user.queztl";
 
+    private static final String ROOT_ATTRIBUTE = "trusted.queztl";
+
     /** Set-user-id and set-group-id. */
     public static final int SET_ID = 06000;
 
+    private static final long UTIME_OMIT = 0x3fff_fffe;
     private static final int TYPE = 0170000;
     private static final int HOST_MODE = 01777;
     private static final int NOBODY = 65534;
@@ -123,6 +129,9 @@ public final class Notes {
     public static Map<String, String> attributesOfCopy(Inode inode, FileStatus s) {
         Map<String, String> attributes = inode.userAttributes();
         Notes notes = new Notes(new DefaultOwner(0, 0, false), true);
+        if (!notes.ours(s)) {
+            GuestAttributes.adopt(inode, notes.attributeOf(s), attributes);
+        }
         boolean special = s.type() != FileStatus.REGULAR && s.type() != FileStatus.DIRECTORY;
         int lost = s.mode() & (special ? SET_ID | TYPE : SET_ID);
         if (!notes.ours(s) || lost != 0) {
@@ -133,17 +142,22 @@ public final class Notes {
         return attributes;
     }
 
-    /** True for a file whose note counts; another's could make any of it. */
+    /** Whether a file belongs to the user who runs the VM. */
     public boolean ours(FileStatus s) {
         return s.user() == user;
     }
 
+    /** The extended attribute for a file's note; null if the file can have no note. */
+    @Nullable String attributeOf(FileStatus s) {
+        return ours(s) ? ATTRIBUTE : user == 0 ? ROOT_ATTRIBUTE : null;
+    }
+
     /** A file as the guest sees it. */
     public Note of(Inode inode, FileStatus s) {
-        Note noted = ours(s) ? noted(inode, s) : null;
-        if (noted != null) {
-            return noted;
-        }
+        return noted(inode, s) instanceof Note note ? note : unnoted(s);
+    }
+
+    private Note unnoted(FileStatus s) {
         int shown = s.user();
         int shownGroup = s.group();
         if (ours(s)) {
@@ -157,7 +171,11 @@ public final class Notes {
     }
 
     private @Nullable Note noted(Inode inode, FileStatus s) {
-        if (hasAttributes(s) && stored(inode, s) instanceof Note note) {
+        String attribute = attributeOf(s);
+        if (attribute == null) {
+            return null;
+        }
+        if (hasAttributes(s) && stored(inode, s, attribute) instanceof Note note) {
             return note;
         }
         return inMemory.isEmpty() ? null : inMemory.get(Key.of(s));
@@ -168,24 +186,24 @@ public final class Notes {
         return s.type() == FileStatus.REGULAR || s.type() == FileStatus.DIRECTORY;
     }
 
-    private @Nullable Note stored(Inode inode, FileStatus s) {
+    private @Nullable Note stored(Inode inode, FileStatus s, String attribute) {
         if (cache.get(s) instanceof NoteCache.Entry cached) {
             return cached.note();
         }
         boolean settled = !s.changedRecently();
         try {
-            Note note = read(inode);
+            Note note = read(inode, attribute);
             if (settled) {
                 cache.put(s, note);
             }
             return note;
         } catch (LinuxException e) {
-            return e.errno() == EACCES && !readOnly ? readUnreadable(inode, s) : null;
+            return e.errno() == EACCES && !readOnly && ours(s) ? readUnreadable(inode, s) : null;
         }
     }
 
-    private @Nullable Note read(Inode inode) {
-        return inode.attribute(ATTRIBUTE) instanceof String text ? cache.parse(text) : null;
+    private @Nullable Note read(Inode inode, String attribute) {
+        return inode.attribute(attribute) instanceof String text ? cache.parse(text) : null;
     }
 
     /** Lifts the mode, which changes the file's change time, so the result is cached at once. */
@@ -196,7 +214,7 @@ public final class Notes {
                 int permissions = s.mode() & 07777;
                 inode.mode(permissions | OWNER_READS);
                 try {
-                    note = read(inode);
+                    note = read(inode, ATTRIBUTE);
                 } finally {
                     restore(inode, permissions);
                 }
@@ -208,22 +226,20 @@ public final class Notes {
         }
     }
 
-    /** Notes something of a file that is ours; what goes without saying is not written. */
-    public void put(Inode inode, FileStatus s, Note note) {
+    /** Replaces a file's note, which is left out if it adds nothing; true if the host stored it. */
+    private boolean put(Inode inode, FileStatus s, Note note) {
         cache.remove(s);
         inMemory.remove(Key.of(s));
-        boolean plain = isPlain(note);
-        if (!write(inode, s, plain ? null : note.toString()) && !plain) {
+        boolean plain = isPlain(s, note);
+        boolean written = write(inode, s, plain ? null : note.toString());
+        if (!written && !plain) {
             inMemory.put(Key.of(s), note);
         }
+        return written;
     }
 
-    private boolean isPlain(Note note) {
-        return !provisional
-                && note.user == owner
-                && note.group == ownerGroup
-                && note.mode == 0
-                && note.device == 0;
+    private boolean isPlain(FileStatus s, Note note) {
+        return !(provisional && ours(s)) && note.equals(unnoted(s));
     }
 
     /** Forgets a file whose last name is gone. */
@@ -249,14 +265,27 @@ public final class Notes {
                         mode == null ? seen.mode : seen.mode & ~SET_ID | mode & SET_ID,
                         seen.device);
         boolean other = !wanted.equals(seen);
-        if (other && !ours(before)) {
+        if (other && attributeOf(before) == null) {
             throw new ShareException(EPERM);
         }
         if (mode != null) {
             target.mode(mode & HOST_MODE);
         }
-        if (other || provisional && (newUser != null || newGroup != null) && ours(before)) {
-            put(target, mode == null ? before : target.status(), wanted);
+        boolean chown = newUser != null || newGroup != null;
+        boolean written =
+                (other || provisional && chown && ours(before))
+                        && put(target, mode == null ? before : target.status(), wanted);
+        if (chown && mode == null && !written && !before.changedRecently()) {
+            renewChangeTime(target, before);
+        }
+    }
+
+    /** Sets the access time to what it is, which every type of file allows. */
+    private static void renewChangeTime(Inode file, FileStatus s) {
+        try {
+            file.times(new long[] {s.accessed(), s.accessedNanos(), 0, UTIME_OMIT});
+        } catch (LinuxException e) {
+            // It is another user's file, and its owner was to stay.
         }
     }
 
@@ -266,7 +295,7 @@ public final class Notes {
         Note seen = of(file, s);
         int mode = seen.modeOf(s);
         int cleared = mode & ((mode & GROUP_EXECUTES) != 0 ? SET_ID : SET_USER_ID);
-        if (cleared != 0 && (ours(s) || user == 0)) {
+        if (cleared != 0 && attributeOf(s) != null) {
             if ((s.mode() & cleared) != 0) {
                 file.mode(s.mode() & 07777 & ~cleared);
             }
@@ -277,12 +306,13 @@ public final class Notes {
     }
 
     /** Writes a note; true if the host stored it. */
-    private static boolean write(Inode inode, FileStatus s, @Nullable String text) {
-        if (!hasAttributes(s)) {
+    private boolean write(Inode inode, FileStatus s, @Nullable String text) {
+        String attribute = attributeOf(s);
+        if (attribute == null || !hasAttributes(s)) {
             return false;
         }
         try {
-            inode.attribute(ATTRIBUTE, text);
+            inode.attribute(attribute, text);
             return true;
         } catch (LinuxException e) {
             if (e.errno() != EACCES) {
@@ -293,7 +323,7 @@ public final class Notes {
         int permissions = s.mode() & 07777;
         try {
             inode.mode(permissions | OWNER_WRITES);
-            inode.attribute(ATTRIBUTE, text);
+            inode.attribute(attribute, text);
             return true;
         } catch (LinuxException e) {
             return false;
@@ -316,7 +346,7 @@ public final class Notes {
         Note note = new Note(by, makerGroup, mode, device);
         cache.remove(s);
         inMemory.remove(Key.of(s));
-        if (!isPlain(note)) {
+        if (!isPlain(s, note)) {
             put(inode, s, note);
         }
     }
