@@ -9,9 +9,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Reports changes in directories of a {@link HostFolder} ({@code inotify(7)}). Unlike the JDK's
- * watch service it pairs renames, takes names as bytes, and can be read synchronously. One thread
- * may be in {@link #await} while another calls the other methods.
+ * Reports changes in directories and files of a {@link HostFolder} ({@code inotify(7)}). Unlike the
+ * JDK's watch service it pairs renames, takes names as bytes, and can be read synchronously. One
+ * thread may be in {@link #await} while another calls the other methods.
  */
 public final class Inotify implements AutoCloseable {
     /** The bits of {@link Event#mask} that name a change. */
@@ -42,7 +42,7 @@ public final class Inotify implements AutoCloseable {
      * One change.
      *
      * @param cookie equal in the two halves of a rename
-     * @param name one byte in each character; empty for the directory itself
+     * @param name one byte in each character; empty for the watched directory or file itself
      */
     public record Event(int watch, int mask, int cookie, String name) {
         /** Whether it has one of these bits. */
@@ -79,13 +79,20 @@ public final class Inotify implements AutoCloseable {
      * @throws LinuxException if it cannot be read, or the user has too many watches (ENOSPC)
      */
     public int add(HostFolder.Inode directory) {
-        try (Arena arena = Arena.ofConfined()) {
-            long path = arena.allocateFrom(FileCalls.procPath(directory.descriptor)).address();
-            return (int) ADD.call(descriptor, path, CHANGES | ONLY_DIRECTORY | EXCLUDE_UNLINKED);
-        }
+        return add(directory, CHANGES | ONLY_DIRECTORY | EXCLUDE_UNLINKED);
     }
 
-    /** Ends a watch, unless it has ended with its directory. */
+    /** Like {@link #add}, for the writes to a file, under any of its names or under none. */
+    public int addWrites(HostFolder.Inode file) {
+        return add(file, MODIFY);
+    }
+
+    private int add(HostFolder.Inode inode, int mask) {
+        long path = CallBuffer.take().text(FileCalls.procPath(inode.descriptor));
+        return (int) ADD.call(descriptor, path, mask);
+    }
+
+    /** Ends a watch, unless it has ended with its file. */
     public void remove(int watch) {
         REMOVE.result(descriptor, watch);
     }

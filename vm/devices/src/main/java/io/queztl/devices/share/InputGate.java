@@ -3,6 +3,7 @@ package io.queztl.devices.share;
 import io.queztl.machine.time.Clock;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 
@@ -12,6 +13,16 @@ import java.util.concurrent.locks.LockSupport;
  * may call.
  */
 public final class InputGate {
+    /** The guest's work of dropping what it has cached of files that others have changed. */
+    @FunctionalInterface
+    public interface Refresh {
+        /**
+         * Whether it is done for the changes that were noticed up to a time of {@link
+         * System#nanoTime}; if not, it begins. The result becomes true within a few seconds.
+         */
+        boolean isDone(long time);
+    }
+
     /** The longest wait, for a guest whose clock is paused or slowed. */
     private static final long LIMIT_NANOS = 400_000_000;
 
@@ -19,6 +30,8 @@ public final class InputGate {
 
     private final Clock clock;
     private final List<Runnable> checks = new CopyOnWriteArrayList<>();
+    private final List<Refresh> refreshes = new CopyOnWriteArrayList<>();
+    private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private final AtomicLong closedUntil = new AtomicLong();
 
     public InputGate(Clock clock) {
@@ -45,15 +58,63 @@ public final class InputGate {
         closedUntil.set(now() + nanos);
     }
 
-    /** Runs the checks, and returns whether the guest may receive input now. */
+    /** Runs the checks, and returns whether no {@link #hold} is left. */
     public boolean isOpen() {
         checks.forEach(Runnable::run);
         long until = closedUntil.get();
         return until == 0 || now() >= until;
     }
 
-    /** Returns when the guest may receive input. */
+    /** Adds a refresh that input waits for. */
+    public void addRefresh(Refresh refresh) {
+        refreshes.add(refresh);
+    }
+
+    /** Adds what runs when a refresh has ended; it must not wait. */
+    public void onRefreshed(Runnable listener) {
+        listeners.add(listener);
+    }
+
+    /** Whether each {@link Refresh#isDone}. */
+    public boolean isRefreshed(long time) {
+        boolean all = true;
+        for (Refresh refresh : refreshes) {
+            all &= refresh.isDone(time);
+        }
+        return all;
+    }
+
+    /** A refresh has ended. The caller must not hold a lock that {@link Refresh#isDone} takes. */
+    public void refreshed() {
+        synchronized (this) {
+            notifyAll();
+        }
+        listeners.forEach(Runnable::run);
+    }
+
+    /**
+     * Returns when the guest may receive input. A refresh needs the guest's vCPUs and its virtio-fs
+     * devices, so those must not call this.
+     */
     public void pass() {
+        passHold();
+        long time = System.nanoTime();
+        if (isRefreshed(time)) {
+            return;
+        }
+        synchronized (this) {
+            try {
+                while (!isRefreshed(time)) {
+                    TimeUnit.NANOSECONDS.timedWait(this, STEP_NANOS);
+                }
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            }
+        }
+    }
+
+    /** Runs the checks, and returns when no {@link #hold} is left. */
+    public void passHold() {
         if (!isOpen()) {
             long until = closedUntil.get();
             long limit = System.nanoTime() + LIMIT_NANOS;

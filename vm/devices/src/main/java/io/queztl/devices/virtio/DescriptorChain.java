@@ -115,6 +115,11 @@ public final class DescriptorChain {
         }
     }
 
+    /** The index of the first writable segment; {@link #segments} if there is none. */
+    int firstWritable() {
+        return firstWritable;
+    }
+
     // ---- used by the device
 
     /** Bytes left to read. */

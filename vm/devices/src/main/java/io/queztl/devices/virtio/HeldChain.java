@@ -25,6 +25,22 @@ public record HeldChain(int id, int slots, long request, long reply) {
     }
 
     /**
+     * Notes a chain whose reply may have several segments, and may be written already.
+     *
+     * @param replyBytes how much of the reply is yet to be written, at its start
+     * @throws MalformedRingException unless its first writable segment has room for that
+     */
+    public static HeldChain aside(DescriptorChain chain, int replyBytes) {
+        int first = chain.firstWritable();
+        if (first == chain.segments() || chain.segmentBytes(first) < replyBytes) {
+            throw new MalformedRingException("a scattered reply header for a blocking request");
+        }
+        chain.release();
+        return new HeldChain(
+                chain.id, chain.slots, chain.segmentAddress(0), chain.segmentAddress(first));
+    }
+
+    /**
      * Makes {@code chain} this one again, with room for a reply of so many bytes.
      *
      * @throws MalformedRingException if that is outside RAM

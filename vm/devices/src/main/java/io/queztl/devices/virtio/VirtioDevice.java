@@ -192,9 +192,19 @@ public abstract class VirtioDevice implements AutoCloseable {
      * the queue's lock held.
      */
     protected final void complete(int queue, Virtqueue ring) {
+        passGate();
+        completeAtOnce(queue, ring);
+    }
+
+    /** Runs what was set by {@link #beforeInput}. */
+    protected final void passGate() {
         if (inputGate instanceof Runnable gate) {
             gate.run();
         }
+    }
+
+    /** As {@link #complete}, for chains that are no input, or after {@link #passGate}. */
+    protected final void completeAtOnce(int queue, Virtqueue ring) {
         ring.publish();
         if (ring.interruptWanted()) {
             VirtioTransport t = transport;

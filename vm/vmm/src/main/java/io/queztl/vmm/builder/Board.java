@@ -9,6 +9,7 @@ import io.queztl.devices.share.InputGate;
 import io.queztl.devices.vfio.AssignedDevice;
 import io.queztl.devices.virtio.VirtioDevice;
 import io.queztl.devices.virtio.block.VirtioBlock;
+import io.queztl.devices.virtio.fs.VirtioFs;
 import io.queztl.images.disk.MigratableImage;
 import io.queztl.machine.bus.Bus;
 import io.queztl.machine.compute.ComputeService;
@@ -191,7 +192,9 @@ final class Board {
         if (inputGate.hasChecks()) {
             Runnable pass = inputGate::pass;
             for (VirtioDevice device : devices) {
-                if (!(device instanceof VirtioBlock)) {
+                if (device instanceof VirtioFs) {
+                    device.beforeInput(inputGate::passHold);
+                } else if (!(device instanceof VirtioBlock)) {
                     device.beforeInput(pass);
                 }
             }

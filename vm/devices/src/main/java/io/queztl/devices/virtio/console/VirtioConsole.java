@@ -184,7 +184,7 @@ public final class VirtioConsole extends VirtioDevice implements Snapshottable<V
                 }
             }
             if (turn < before) {
-                complete(queue, ring);
+                completeAtOnce(queue, ring); // This may be a vCPU, and output is no input.
             }
             if (full) {
                 return;

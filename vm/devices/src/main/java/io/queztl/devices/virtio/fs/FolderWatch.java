@@ -15,24 +15,52 @@ import java.util.function.ObjIntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Watches directories by their node IDs, and reports what the host and other VMs change in them to
- * the {@link Leases} and to a listener. Any thread may call; no call waits for the server.
+ * Watches directories and open files by their node IDs. What the host and other VMs change in a
+ * directory is reported to the {@link Leases} and to a listener, and a write to such a file to
+ * {@link OutdatedFiles}. Any thread may call; no call waits for the server.
  */
 final class FolderWatch implements AutoCloseable {
+    /** The watches of one kind, and the node ID of each. */
+    private static final class Watches {
+        final Map<Integer, Integer> idByWatch = new HashMap<>();
+        final Map<Integer, Integer> watchById = new HashMap<>();
+
+        void put(int id, int watch) {
+            if (idByWatch.put(watch, id) instanceof Integer earlier) {
+                watchById.remove(earlier);
+            }
+            watchById.put(id, watch);
+        }
+
+        void remove(int id, @Nullable Inotify inotify) {
+            if (inotify != null && watchById.remove(id) instanceof Integer watch) {
+                idByWatch.remove(watch);
+                inotify.remove(watch);
+            }
+        }
+
+        List<Integer> ids() {
+            return List.copyOf(watchById.keySet());
+        }
+    }
+
     private final Leases leases;
-    private final Map<Integer, Integer> idByWatch = new HashMap<>();
-    private final Map<Integer, Integer> watchById = new HashMap<>();
+    private final OutdatedFiles outdated;
+    private final Watches directories = new Watches();
+    private final Watches files = new Watches();
+    private final OwnChange own = new OwnChange();
     private @Nullable Inotify inotify;
     private @Nullable ObjIntConsumer<Inotify.Event> listener;
     private int maxWatches;
     private boolean incomplete;
+    private boolean unavailable;
+    private boolean changing;
     private boolean ownChanges;
+    private volatile boolean hasFiles;
 
-    /** The names that the guest is changing now. */
-    private volatile List<String> own = List.of();
-
-    FolderWatch(Leases leases) {
+    FolderWatch(Leases leases, OutdatedFiles outdated) {
         this.leases = leases;
+        this.outdated = outdated;
     }
 
     /**
@@ -44,6 +72,7 @@ final class FolderWatch implements AutoCloseable {
         if (inotify == null) {
             inotify = new Inotify();
             maxWatches = maxWatches();
+            notifyAll();
         }
         return inotify;
     }
@@ -63,6 +92,10 @@ final class FolderWatch implements AutoCloseable {
         listener = newListener;
     }
 
+    synchronized boolean hasListener() {
+        return listener != null;
+    }
+
     /** Whether a directory is not watched because the host allows no more watches. */
     synchronized boolean isIncomplete() {
         return incomplete;
@@ -70,11 +103,15 @@ final class FolderWatch implements AutoCloseable {
 
     /** Whether half of the watches are taken; the others are reserved for file events. */
     synchronized boolean isCrowded() {
-        return incomplete || watchById.size() > maxWatches / 2;
+        return incomplete || directories.watchById.size() > maxWatches / 2;
     }
 
     synchronized boolean has(int id) {
-        return watchById.containsKey(id);
+        return directories.watchById.containsKey(id);
+    }
+
+    private int count() {
+        return directories.watchById.size() + files.watchById.size();
     }
 
     /** Watches the directory of a node ID; returns true if that has begun now. */
@@ -82,16 +119,12 @@ final class FolderWatch implements AutoCloseable {
         if (inotify == null || has(id)) {
             return false;
         }
-        if (watchById.size() >= maxWatches) {
+        if (count() >= maxWatches) {
             incomplete = true;
             return false;
         }
         try {
-            int watch = inotify.add(directory);
-            if (idByWatch.put(watch, id) instanceof Integer earlier) {
-                watchById.remove(earlier);
-            }
-            watchById.put(id, watch);
+            directories.put(id, inotify.add(directory));
             return true;
         } catch (LinuxException e) {
             incomplete |= e.errno() == ENOSPC;
@@ -99,37 +132,86 @@ final class FolderWatch implements AutoCloseable {
         }
     }
 
-    /** Ends the watch of a node ID, if it has one. */
+    /** Ends the watch of a directory, if it has one. */
     synchronized void remove(int id) {
-        if (inotify != null && watchById.remove(id) instanceof Integer watch) {
-            idByWatch.remove(watch);
-            inotify.remove(watch);
+        directories.remove(id, inotify);
+    }
+
+    /** Watches the open file of a node ID unless it is watched; returns false if it cannot be. */
+    synchronized boolean addFile(int id, Inode file) {
+        if (files.watchById.containsKey(id)) {
+            return true;
+        }
+        if (inotify == null && unavailable) {
+            return false;
+        }
+        try {
+            Inotify opened = open();
+            if (count() >= maxWatches || files.watchById.size() >= maxWatches / 4) {
+                return false;
+            }
+            files.put(id, opened.addWrites(file));
+            hasFiles = true;
+            return true;
+        } catch (LinuxException e) {
+            unavailable = inotify == null;
+            return false;
         }
     }
 
+    synchronized void removeFile(int id) {
+        files.remove(id, inotify);
+        hasFiles = !files.watchById.isEmpty();
+    }
+
+    /** Whether any open file is watched. */
+    boolean hasFiles() {
+        return hasFiles;
+    }
+
     synchronized void removeAll() {
-        List.copyOf(watchById.keySet()).forEach(this::remove);
+        directories.ids().forEach(this::remove);
+        files.ids().forEach(this::removeFile);
     }
 
-    /** Drops the events for some names until {@link #endOwnChange}; the list may still grow. */
-    void beginOwnChange(List<String> names) {
-        own = names;
+    /** Drops some events until {@link #endRequest}; see {@link OwnChange#expect}. */
+    synchronized void expect(int id, String name, int kinds) {
+        if (inotify != null) {
+            own.expect(id, name, kinds);
+            changing = true;
+        }
     }
 
-    synchronized void endOwnChange() {
+    /** Reads and drops the events that a request has caused. */
+    synchronized void endRequest(boolean succeeded) {
+        if (!changing) {
+            return;
+        }
         poll();
-        own = List.of();
-        if (!ownChanges && listener != null && inotify != null) {
+        own.end(succeeded, this::report);
+        changing = false;
+        if (!ownChanges && inotify != null) {
             inotify.wake();
         }
         ownChanges = true;
     }
 
-    /** Whether the guest has changed anything since the last call. Its first change ends a wait. */
-    synchronized boolean takeOwnChanges() {
-        boolean any = ownChanges;
-        ownChanges = false;
-        return any;
+    /**
+     * Waits until there may be changes, for one thread. It returns at once while the guest makes
+     * changes, since each of them would wake it.
+     */
+    void await(int millis) throws InterruptedException {
+        Inotify awaited;
+        synchronized (this) {
+            if (inotify == null) {
+                wait(millis);
+            }
+            awaited = ownChanges ? null : inotify;
+            ownChanges = false;
+        }
+        if (awaited != null) {
+            awaited.await(millis);
+        }
     }
 
     /** Reports all changes that have happened. */
@@ -138,28 +220,48 @@ final class FolderWatch implements AutoCloseable {
             return;
         }
         for (Inotify.Event event : inotify.read()) {
-            int id = idByWatch.getOrDefault(event.watch(), 0);
-            if (event.is(Inotify.IGNORED)) {
+            int file = files.idByWatch.getOrDefault(event.watch(), 0);
+            int id = directories.idByWatch.getOrDefault(event.watch(), file);
+            if (event.is(Inotify.OVERFLOW)) {
+                files.ids().forEach(this::outdate);
+                report(event, 0);
+            } else if (event.is(Inotify.IGNORED) && file != 0) {
+                removeFile(file);
+                outdate(file); // It has lost its last name; the refresh watches it again.
+            } else if (event.is(Inotify.IGNORED)) {
                 remove(id); // Its parent reports the removal.
-            } else if (event.is(Inotify.OVERFLOW) || id != 0 && isNews(id, event)) {
-                leases.changed(event);
-                if (listener != null) {
-                    listener.accept(event, id);
-                }
+            } else if (id != 0 && !own.claim(event, id)) {
+                report(event, id);
             }
         }
     }
 
-    /** A change of a directory itself is also reported by its parent, with a name. */
-    private boolean isNews(int id, Inotify.Event event) {
-        return !own.contains(event.name()) && (id == FuseLayout.ROOT_ID || !event.name().isEmpty());
+    private void report(Inotify.Event event, int id) {
+        if (files.idByWatch.containsKey(event.watch())) {
+            outdate(id);
+        } else if (id == 0 || id == FuseLayout.ROOT_ID || !event.name().isEmpty()) {
+            // A change of any other directory itself is also reported by its parent, with a name.
+            leases.changed(event);
+            if (listener != null) {
+                listener.accept(event, id);
+            }
+        }
+    }
+
+    /** Reports that the guest's pages or length of an open file are outdated. */
+    synchronized void outdate(int id) {
+        if (outdated.add(id) && inotify != null) {
+            inotify.wake();
+        }
     }
 
     @Override
     public synchronized void close() {
         if (inotify != null) {
+            inotify.wake();
             inotify.close();
             inotify = null;
         }
+        unavailable = true;
     }
 }

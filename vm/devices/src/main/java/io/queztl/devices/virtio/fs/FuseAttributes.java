@@ -10,6 +10,7 @@ import io.queztl.devices.share.ShareException;
 import io.queztl.linux.FileStatus;
 import io.queztl.linux.FileSystemStatus;
 import io.queztl.linux.HostFolder.Entry;
+import io.queztl.linux.Inotify;
 import org.jspecify.annotations.Nullable;
 
 /** The requests about attributes, of files and of the file system. */
@@ -59,6 +60,9 @@ final class FuseAttributes {
         Integer group = ifSet(r.u32(), which & SET_GROUP);
         s.share.checkWritable();
         try (Entry entry = s.find(node)) {
+            // Linux reports a modification time that is set alone as a write.
+            boolean modifies = (which & (SET_SIZE | SET_MODIFIED)) != 0;
+            s.expect(node, Inotify.ATTRIB | (modifies ? Inotify.MODIFY : 0));
             if (s.nodes.type(node) != FileStatus.SYMBOLIC_LINK) {
                 s.unsynced.add(node);
             }

@@ -1,21 +1,39 @@
 package io.queztl.devices.virtio.fs;
 
 import static io.queztl.devices.share.Errno.ENODATA;
+import static io.queztl.devices.share.Errno.EOPNOTSUPP;
 import static io.queztl.devices.share.Errno.ERANGE;
+import static io.queztl.devices.virtio.fs.FuseLayout.ACL_KILL_SET_GROUP_ID;
+import static io.queztl.devices.virtio.fs.FuseLayout.POSIX_ACL;
+import static io.queztl.devices.virtio.fs.FuseLayout.SETXATTR_EXT;
 
+import io.queztl.devices.share.GuestAcls;
 import io.queztl.devices.share.GuestAttributes;
 import io.queztl.devices.share.ShareException;
 import io.queztl.linux.HostFolder.Entry;
+import io.queztl.linux.Inotify;
 
-/** The requests about {@link GuestAttributes}. */
+/** The requests about {@link GuestAttributes} and {@link GuestAcls}. */
 final class FuseExtendedAttributes {
     private FuseExtendedAttributes() {}
+
+    /** A mount from a snapshot of an earlier version would not enforce ACLs, so it has none. */
+    private static boolean isAcl(FuseSession s, String name) {
+        if (GuestAcls.isName(name) && !s.negotiated(POSIX_ACL)) {
+            throw new ShareException(EOPNOTSUPP);
+        }
+        return GuestAcls.isName(name);
+    }
 
     static void get(FuseSession s, FuseRequest r) {
         int room = r.u32();
         r.skip(4);
         try (Entry file = s.find(s.nodes.node(r.node))) {
-            String value = GuestAttributes.get(s.share, file, r.string());
+            String name = r.string();
+            String value =
+                    isAcl(s, name)
+                            ? GuestAcls.get(s.share, file, name)
+                            : GuestAttributes.get(s.share, file, name);
             if (value == null) {
                 throw new ShareException(ENODATA);
             }
@@ -27,7 +45,11 @@ final class FuseExtendedAttributes {
         int room = r.u32();
         StringBuilder names = new StringBuilder();
         try (Entry file = s.find(s.nodes.node(r.node))) {
-            GuestAttributes.list(s.share, file).forEach(name -> names.append(name).append('\0'));
+            for (String name : GuestAttributes.list(s.share, file)) {
+                if (s.negotiated(POSIX_ACL) || !GuestAcls.isName(name)) {
+                    names.append(name).append('\0');
+                }
+            }
         }
         reply(s, names.toString(), room);
     }
@@ -47,17 +69,27 @@ final class FuseExtendedAttributes {
         int node = s.nodes.node(r.node);
         int size = r.u32();
         int flags = r.u32();
+        boolean killsSetGroupId =
+                s.negotiated(SETXATTR_EXT) && (r.u64() & ACL_KILL_SET_GROUP_ID) != 0;
         String name = r.string();
         try (Entry file = s.find(node)) {
-            GuestAttributes.set(s.share, file, name, r.bytes(size), flags);
+            s.expect(node, Inotify.ATTRIB);
+            if (isAcl(s, name)) {
+                GuestAcls.set(s.share, file, name, r.bytes(size), killsSetGroupId);
+            } else {
+                GuestAttributes.set(s.share, file, name, r.bytes(size), flags);
+            }
         }
         s.unsynced.add(node);
     }
 
     static void remove(FuseSession s, FuseRequest r) {
         int node = s.nodes.node(r.node);
+        String name = r.string();
+        boolean mayBeAbsent = isAcl(s, name);
         try (Entry file = s.find(node)) {
-            if (!GuestAttributes.remove(s.share, file, r.string())) {
+            s.expect(node, Inotify.ATTRIB);
+            if (!GuestAttributes.remove(s.share, file, name) && !mayBeAbsent) {
                 throw new ShareException(ENODATA);
             }
         }

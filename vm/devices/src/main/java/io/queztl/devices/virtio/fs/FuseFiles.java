@@ -5,6 +5,8 @@ import static io.queztl.devices.virtio.fs.FuseLayout.*;
 import static io.queztl.devices.virtio.fs.FuseLayout.WRITE_KILL_SET_ID;
 
 import io.queztl.devices.share.DirectoryEntry;
+import io.queztl.devices.share.GuestAcls;
+import io.queztl.devices.share.GuestAcls.Inheritance;
 import io.queztl.devices.share.Notes;
 import io.queztl.devices.share.PathTree;
 import io.queztl.devices.share.ShareException;
@@ -14,6 +16,7 @@ import io.queztl.linux.FileStatus;
 import io.queztl.linux.FolderCalls;
 import io.queztl.linux.HostFolder.Entry;
 import io.queztl.linux.HostFolder.OpenFile;
+import io.queztl.linux.Inotify;
 import io.queztl.linux.LinuxException;
 
 /**
@@ -48,7 +51,8 @@ final class FuseFiles {
         int access = access(s, r.u32());
         try (Entry entry = s.find(node)) {
             FileStatus status = entry.status();
-            replyOpen(s, node, access, s.share.entitled(entry, () -> entry.open(access)), status);
+            OpenFile file = s.share.entitled(entry, () -> entry.open(access));
+            s.openFiles.opened(replyOpen(s, node, access, file, status), status);
         }
     }
 
@@ -61,10 +65,11 @@ final class FuseFiles {
         }
     }
 
-    private static void replyOpen(
+    private static Handle replyOpen(
             FuseSession s, int node, int access, OpenFile file, FileStatus status) {
         Handle handle = s.handles.add(node, access, s.target(node, file, status));
         s.reply.u64(handle.number).u32(s.cache.opened(handle, status) ? KEEP_CACHE : 0).u32(0);
+        return handle;
     }
 
     /** CREATE, or TMPFILE for a file without a name. */
@@ -72,11 +77,13 @@ final class FuseFiles {
         int parent = s.nodes.node(r.node);
         int flags = r.u32();
         int mode = r.u32();
-        r.skip(8);
+        int umask = r.u32();
+        r.skip(4);
         String name = named ? r.name() : "";
         int access = access(s, flags);
-        int permissions = mode & PERMISSIONS;
-        try (Entry directory = s.toChange(parent)) {
+        try (Entry directory = named ? s.toCreate(parent, name) : s.toChange(parent)) {
+            Inheritance inherited = GuestAcls.inherit(s.share, directory, mode, umask);
+            int permissions = inherited.mode() & PERMISSIONS;
             OpenFile file;
             boolean made = true;
             try {
@@ -92,12 +99,13 @@ final class FuseFiles {
                 if (e.errno() != EEXIST || (flags & O_EXCL) != 0) {
                     throw e;
                 }
+                s.expect(parent, name, (flags & O_TRUNC) != 0 ? Inotify.MODIFY : 0);
                 file = existing(s, directory, name, access | flags & O_TRUNC);
                 made = false;
             }
             try {
                 if (made) {
-                    s.made(r, directory, file, mode, mode & Notes.SET_ID, 0);
+                    s.made(r, directory, file, inherited, mode & Notes.SET_ID, 0);
                 }
                 FileStatus status = file.status();
                 int node =
@@ -106,7 +114,7 @@ final class FuseFiles {
                                 : made
                                         ? s.replyNew(parent, name, file)
                                         : s.replyEntry(parent, name, file);
-                replyOpen(s, node, access, file, status);
+                s.openFiles.opened(replyOpen(s, node, access, file, status), status);
             } catch (ShareException | LinuxException e) {
                 file.close();
                 throw e;
@@ -155,7 +163,9 @@ final class FuseFiles {
             throw new ShareException(EINVAL);
         }
         OpenFile file = handle.file();
+        s.expect(handle.node, Inotify.MODIFY);
         if ((flags & WRITE_KILL_SET_ID) != 0) {
+            s.expect(handle.node, Inotify.ATTRIB);
             s.share.notes().clearSetId(file);
         }
         // The end may not be where the guest has seen it last.
@@ -173,6 +183,7 @@ final class FuseFiles {
                                     list.lengths(),
                                     list.count());
         }
+        s.openFiles.written(handle, offset + written, append && !mapped);
         s.reply.u32((int) written).u32(0);
     }
 
@@ -222,6 +233,8 @@ final class FuseFiles {
         long offset = r.u64();
         long bytes = r.u64();
         s.share.checkWritable();
+        s.expect(handle.node, Inotify.MODIFY | Inotify.ATTRIB);
+        s.openFiles.resized(handle.node);
         FolderCalls.allocate(handle.file(), r.u32(), offset, bytes);
         s.unsynced.add(handle.node);
     }

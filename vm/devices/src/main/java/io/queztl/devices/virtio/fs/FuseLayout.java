@@ -42,6 +42,7 @@ final class FuseLayout {
 
     // Flags of INIT.
     static final int ASYNC_READ = 1, POSIX_LOCKS = 1 << 1, BIG_WRITES = 1 << 5;
+    static final int DONT_MASK = 1 << 6, POSIX_ACL = 1 << 20, SETXATTR_EXT = 1 << 29;
     static final int FLOCK_LOCKS = 1 << 10, AUTO_INVAL_DATA = 1 << 12;
     static final int DO_READDIRPLUS = 1 << 13, READDIRPLUS_AUTO = 1 << 14;
     static final int PARALLEL_DIROPS = 1 << 18, HAS_MAX_PAGES = 1 << 22;
@@ -59,6 +60,12 @@ final class FuseLayout {
 
     /** In the reply to OPEN: the cached pages of the file are current. */
     static final int KEEP_CACHE = 1 << 1;
+
+    /** In the reply to OPEN: a close sends no FLUSH. */
+    static final int NO_FLUSH = 1 << 5;
+
+    /** In SETXATTR, with {@link #SETXATTR_EXT}. */
+    static final int ACL_KILL_SET_GROUP_ID = 1;
 
     static final int GETATTR_BY_HANDLE = 1;
     static final int FSYNC_DATA_ONLY = 1;

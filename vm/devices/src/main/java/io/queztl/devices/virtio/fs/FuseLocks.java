@@ -11,6 +11,7 @@ import io.queztl.devices.virtio.HeldChain;
 import io.queztl.devices.virtio.fs.VirtioFsState.Waiter;
 import io.queztl.linux.FileLocks;
 import io.queztl.linux.FileLocks.Kind;
+import io.queztl.linux.Inotify;
 import io.queztl.linux.LinuxException;
 import java.util.Deque;
 import java.util.concurrent.ConcurrentLinkedDeque;
@@ -167,9 +168,13 @@ final class FuseLocks {
     /** The last descriptor of an open file is closed. */
     void release(FuseSession s, FuseRequest r) {
         Handle handle = s.handles.get(r.u64());
+        if (s.handles.isWritable(handle.node)) {
+            s.expect(handle.node, Inotify.CLOSE_WRITE);
+        }
         if (handle.target != null) {
             s.ranges.release(handle.target.inode(), handle.number);
         }
+        s.openFiles.closing(handle);
         s.handles.remove(handle);
         released = true;
     }

@@ -2,6 +2,8 @@ package io.queztl.devices.virtio.fs;
 
 import static io.queztl.devices.share.Errno.*;
 
+import io.queztl.devices.share.GuestAcls;
+import io.queztl.devices.share.GuestAcls.Inheritance;
 import io.queztl.devices.share.Notes;
 import io.queztl.devices.share.PathTree;
 import io.queztl.devices.share.ShareException;
@@ -9,6 +11,7 @@ import io.queztl.linux.FileStatus;
 import io.queztl.linux.FolderCalls;
 import io.queztl.linux.HostFolder.Entry;
 import io.queztl.linux.HostFolder.OpenFile;
+import io.queztl.linux.Inotify;
 import io.queztl.linux.LinuxException;
 import org.jspecify.annotations.Nullable;
 
@@ -38,32 +41,32 @@ final class FuseNames {
         }
     }
 
-    private static void replyMade(
-            FuseSession s, FuseRequest r, int parent, Entry directory, String name, int mode) {
-        try (Entry made = s.locator.child(directory, name)) {
-            s.made(r, directory, made, mode, mode & Notes.SET_ID, 0);
-            s.replyNew(parent, name, made);
-        }
-    }
-
     static void symbolicLink(FuseSession s, FuseRequest r) {
         int parent = s.nodes.node(r.node);
         String name = r.name();
         String target = r.string();
-        try (Entry directory = s.toChange(parent)) {
+        try (Entry directory = s.toCreate(parent, name)) {
             s.share.change(directory, () -> directory.symlink(name, target));
-            replyMade(s, r, parent, directory, name, 0);
+            try (Entry made = s.locator.child(directory, name)) {
+                s.own(r, directory, made, made.status(), 0, 0);
+                s.replyNew(parent, name, made);
+            }
         }
     }
 
     static void makeDirectory(FuseSession s, FuseRequest r) {
         int parent = s.nodes.node(r.node);
         int mode = r.u32();
-        r.skip(4);
+        int umask = r.u32();
         String name = r.name();
-        try (Entry directory = s.toChange(parent)) {
-            s.share.change(directory, () -> directory.mkdir(name, mode & (PERMISSIONS | STICKY)));
-            replyMade(s, r, parent, directory, name, mode);
+        try (Entry directory = s.toCreate(parent, name)) {
+            Inheritance inherited = GuestAcls.inherit(s.share, directory, mode, umask);
+            int permissions = inherited.mode() & (PERMISSIONS | STICKY);
+            s.share.change(directory, () -> directory.mkdir(name, permissions));
+            try (Entry made = s.locator.child(directory, name)) {
+                s.made(r, directory, made, inherited, mode & Notes.SET_ID, 0);
+                s.replyNew(parent, name, made);
+            }
         }
     }
 
@@ -72,7 +75,8 @@ final class FuseNames {
         int parent = s.nodes.node(r.node);
         int mode = r.u32();
         long device = Integer.toUnsignedLong(r.u32());
-        r.skip(8);
+        int umask = r.u32();
+        r.skip(4);
         String name = r.name();
         int noted =
                 switch (mode & TYPE) {
@@ -81,12 +85,14 @@ final class FuseNames {
                             mode & (Notes.SET_ID | TYPE);
                     default -> throw new ShareException(EINVAL);
                 };
-        try (Entry directory = s.toChange(parent);
-                OpenFile file =
-                        s.share.entitled(
-                                directory, () -> directory.create(name, 0, mode & PERMISSIONS))) {
-            s.made(r, directory, file, mode, noted, device);
-            s.replyNew(parent, name, file);
+        try (Entry directory = s.toCreate(parent, name)) {
+            Inheritance inherited = GuestAcls.inherit(s.share, directory, mode, umask);
+            int permissions = inherited.mode() & PERMISSIONS;
+            try (OpenFile file =
+                    s.share.entitled(directory, () -> directory.create(name, 0, permissions))) {
+                s.made(r, directory, file, inherited, noted, device);
+                s.replyNew(parent, name, file);
+            }
         }
     }
 
@@ -97,7 +103,7 @@ final class FuseNames {
         if (node == PathTree.ROOT) {
             throw new ShareException(EPERM);
         }
-        try (Entry directory = s.toChange(parent);
+        try (Entry directory = s.toCreate(parent, name);
                 Entry file = s.find(node)) {
             s.share.change(
                     directory,
@@ -117,6 +123,13 @@ final class FuseNames {
                 Entry target = s.toChange(to);
                 Entry moved = s.locator.child(source, name)) {
             replaced = flags == 0 ? statusOf(s, target, newName) : null;
+            int both =
+                    Inotify.ATTRIB
+                            | (flags == FolderCalls.RENAME_EXCHANGE
+                                    ? Inotify.MOVED_FROM | Inotify.MOVED_TO
+                                    : 0);
+            s.expect(from, name, both | Inotify.MOVED_FROM);
+            s.expect(to, newName, both | Inotify.MOVED_TO);
             Runnable rename =
                     flags == 0
                             ? () -> source.rename(name, target, newName)
@@ -142,6 +155,7 @@ final class FuseNames {
         String name = r.name();
         try (Entry directory = s.toChange(parent)) {
             FileStatus status = statusOf(s, directory, name);
+            s.expect(parent, name, Inotify.DELETE);
             s.share.change(directory, () -> directory.unlink(name, isDirectory));
             if (status != null) {
                 s.unlinked(parent, name, status);

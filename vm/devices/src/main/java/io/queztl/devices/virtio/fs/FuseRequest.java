@@ -8,8 +8,6 @@ import io.queztl.devices.virtio.DescriptorChain;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
-import java.util.List;
-import java.util.concurrent.CopyOnWriteArrayList;
 
 /**
  * The request that is being served, copied out of the guest's memory except for the data of a
@@ -34,16 +32,12 @@ final class FuseRequest {
     int user;
     int group;
 
-    /** The results of {@link #name} so far; the {@link FolderWatch} reads them on any thread. */
-    final List<String> names = new CopyOnWriteArrayList<>();
-
     /** Reads the next one; false if it has no header. */
     boolean begin(DescriptorChain chain) {
         if (chain.read(bytes, 0, IN_HEADER) < IN_HEADER) {
             return false;
         }
         buffer.clear();
-        names.clear();
         opcode = buffer.getInt(4);
         unique = buffer.getLong(8);
         node = buffer.getLong(16);
@@ -67,6 +61,11 @@ final class FuseRequest {
 
     long u64() {
         return having(8).getLong();
+    }
+
+    /** Whether the arguments begin with a number, without reading it. */
+    boolean beginsWith(long value) {
+        return buffer.limit() >= Long.BYTES && buffer.getLong(0) == value;
     }
 
     void skip(int count) {
@@ -99,7 +98,6 @@ final class FuseRequest {
         if (name.length() > MAX_NAME) {
             throw new ShareException(ENAMETOOLONG);
         }
-        names.add(name);
         return name;
     }
 }

@@ -5,7 +5,6 @@ import static io.queztl.devices.virtio.fs.FuseLayout.*;
 import static io.queztl.devices.virtio.fs.FuseLayout.HANDLE_KILLPRIV_V2;
 
 import io.queztl.devices.share.InputGate;
-import io.queztl.devices.share.PathTree;
 import io.queztl.devices.share.Share;
 import io.queztl.devices.share.ShareException;
 import io.queztl.devices.virtio.DescriptorChain;
@@ -18,10 +17,29 @@ import io.queztl.linux.LinuxException;
  * checks permissions. Requests that are not here get ENOSYS, after which Linux does without them.
  */
 final class FuseServer {
+    /** What has become of a request, and what its reply must wait for. */
+    enum Served {
+        /** It is not served, since it is likely to take long. */
+        NOT_YET,
+        /** It waits for a lock, so its chain is not to be given back yet. */
+        AWAITS_LOCK,
+        /** It is the agent's, and waits for outdated files. */
+        AWAITS_CHANGE,
+        /** It is the agent's, and its reply waits for nothing. */
+        URGENT,
+        /** A refresh may need its reply, which waits only for leases. */
+        DATA,
+        /** Its reply may announce a change of the host, so it also waits for a refresh. */
+        NEWS
+    }
+
     private static final int FLAGS =
             ASYNC_READ
                     | POSIX_LOCKS
                     | BIG_WRITES
+                    | DONT_MASK
+                    | POSIX_ACL
+                    | SETXATTR_EXT
                     | FLOCK_LOCKS
                     | AUTO_INVAL_DATA
                     | DO_READDIRPLUS
@@ -35,6 +53,8 @@ final class FuseServer {
 
     final FuseReply reply = new FuseReply();
     final FuseLocks locks = new FuseLocks();
+    final OutdatedFiles outdated;
+    final FuseRefresh refresh;
     final FolderWatch watch;
     volatile FuseSession session;
 
@@ -45,16 +65,22 @@ final class FuseServer {
     private final Leases leases;
     private final FuseRequest request = new FuseRequest();
 
-    FuseServer(Share share, InputGate gate) {
+    /**
+     * @param wakeAgent runs when the agent's wait is to end; it must not wait itself
+     */
+    FuseServer(Share share, InputGate gate, Runnable wakeAgent) {
         this.share = share;
         leases = new Leases(gate);
-        watch = new FolderWatch(leases);
-        session = new FuseSession(share, reply, leases, watch);
+        outdated = new OutdatedFiles(gate, wakeAgent);
+        refresh = new FuseRefresh(outdated);
+        watch = new FolderWatch(leases, outdated);
+        session = new FuseSession(share, reply, leases, watch, outdated);
         gate.addCheck(() -> {
-            if (leases.areInUse()) {
+            if (leases.areInUse() || watch.hasFiles()) {
                 watch.poll();
             }
         });
+        gate.addRefresh(outdated);
     }
 
     /**
@@ -62,46 +88,50 @@ final class FuseServer {
      *
      * @param queue the index of its queue among the request queues
      * @param list over guest RAM, for data
-     * @return false if the request waits for a lock, so that its chain is not to be given back yet
      * @throws MalformedRingException if the chain has no header, or no room for one
      */
-    boolean serve(int queue, DescriptorChain chain, ScatterList list) {
-        request.queue = queue;
-        begin(chain);
+    Served serve(int queue, DescriptorChain chain, ScatterList list) {
+        begin(queue, chain);
         return finish(chain, list);
     }
 
-    /** As {@link #serve}, but returns false at once for a request that is likely to wait. */
-    boolean serveShort(DescriptorChain chain, ScatterList list) {
-        begin(chain);
+    /** As {@link #serve}, but not for a request that is likely to wait. */
+    Served serveShort(int queue, DescriptorChain chain, ScatterList list) {
+        begin(queue, chain);
         return switch (request.opcode) {
-            case INIT, DESTROY, FSYNC, FSYNCDIR, SYNCFS, FALLOCATE, SETLKW -> false;
+            case INIT, DESTROY, FSYNC, FSYNCDIR, SYNCFS, FALLOCATE, SETLKW -> Served.NOT_YET;
             default -> finish(chain, list);
         };
     }
 
-    private void begin(DescriptorChain chain) {
+    private void begin(int queue, DescriptorChain chain) {
+        request.queue = queue;
         if (!request.begin(chain)) {
             throw new MalformedRingException("a request without a header");
         }
     }
 
-    private boolean finish(DescriptorChain chain, ScatterList list) {
+    private Served finish(DescriptorChain chain, ScatterList list) {
         if (request.opcode == FORGET
                 || request.opcode == BATCH_FORGET
                 || request.opcode == INTERRUPT) {
             forget(chain);
-            return true;
+            return Served.DATA;
         }
         if (chain.writable() < OUT_HEADER) {
             throw new MalformedRingException("a request without room for its reply");
         }
         reply.begin(request.unique);
+        boolean agents = FuseRefresh.isAgents(request);
         try {
-            if (request.opcode != SETLK && request.opcode != SETLKW) {
+            if (agents) {
+                if (!refresh.serve(session, request, chain)) {
+                    return Served.AWAITS_CHANGE;
+                }
+            } else if (request.opcode != SETLK && request.opcode != SETLKW) {
                 perform(session, request, chain, list);
             } else if (!locks.set(session, request, chain)) {
-                return false;
+                return Served.AWAITS_LOCK;
             }
         } catch (ShareException e) {
             reply.error(e.errno());
@@ -109,7 +139,13 @@ final class FuseServer {
             reply.error(e.errno());
         }
         reply.writeTo(chain);
-        return true;
+        if (agents) {
+            return Served.URGENT;
+        }
+        return switch (request.opcode) {
+            case READ, WRITE, FLUSH, RELEASE, RELEASEDIR -> Served.DATA;
+            default -> Served.NEWS;
+        };
     }
 
     /** Serves the requests that have no reply. */
@@ -134,29 +170,13 @@ final class FuseServer {
         if (FuseReplay.serve(s, r)) {
             return;
         }
-        if (!raisesEvents(s, r)) {
-            dispatch(s, r, chain, list);
-            return;
-        }
-        watch.beginOwnChange(r.names);
+        boolean succeeded = false;
         try {
             dispatch(s, r, chain, list);
+            succeeded = true;
         } finally {
-            watch.endOwnChange();
+            watch.endRequest(succeeded);
         }
-    }
-
-    /** Whether the host's inotify reports a request; adds the names that are not its arguments. */
-    private static boolean raisesEvents(FuseSession s, FuseRequest r) {
-        return switch (r.opcode) {
-            case SYMLINK, MKNOD, MKDIR, LINK, UNLINK, RMDIR, RENAME, RENAME2, CREATE -> true;
-            case SETATTR, SETXATTR, REMOVEXATTR, WRITE, FALLOCATE, RELEASE -> {
-                int node = s.nodes.has(r.node) ? s.nodes.node(r.node) : PathTree.ROOT;
-                r.names.add(s.tree.name(node));
-                yield r.opcode != RELEASE || s.handles.isWritable(node);
-            }
-            default -> false;
-        };
     }
 
     private void dispatch(FuseSession s, FuseRequest r, DescriptorChain chain, ScatterList list) {
@@ -205,7 +225,11 @@ final class FuseServer {
         int offered = r.u32();
         mounted = true;
         reset();
-        reply.u32(MAJOR).u32(MINOR).u32(readAhead).u32(offered & FLAGS);
+        session.flags = offered & FLAGS;
+        if (watch.hasListener()) {
+            session.cache.watchKnown();
+        }
+        reply.u32(MAJOR).u32(MINOR).u32(readAhead).u32(session.flags);
         reply.u16(BACKGROUND).u16(BACKGROUND * 3 / 4).u32(MAX_DATA);
         reply.u32(1); // times are exact to the nanosecond
         reply.u16(MAX_PAGES).zeros(34);
@@ -214,6 +238,6 @@ final class FuseServer {
     /** Forgets the guest's nodes, and closes its files. Its waiters find their handles gone. */
     void reset() {
         session.close();
-        session = new FuseSession(share, reply, leases, watch);
+        session = new FuseSession(share, reply, leases, watch, outdated);
     }
 }

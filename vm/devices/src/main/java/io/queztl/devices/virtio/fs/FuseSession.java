@@ -2,6 +2,7 @@ package io.queztl.devices.virtio.fs;
 
 import static io.queztl.devices.share.Errno.*;
 
+import io.queztl.devices.share.GuestAcls.Inheritance;
 import io.queztl.devices.share.Notes;
 import io.queztl.devices.share.PathTree;
 import io.queztl.devices.share.RangeLocks;
@@ -10,6 +11,7 @@ import io.queztl.linux.FileStatus;
 import io.queztl.linux.HostFolder.Entry;
 import io.queztl.linux.HostFolder.Inode;
 import io.queztl.linux.HostFolder.OpenFile;
+import io.queztl.linux.Inotify;
 import io.queztl.linux.LinuxException;
 
 /** The guest's state for one mount. */
@@ -26,13 +28,43 @@ final class FuseSession {
     final RangeLocks ranges;
     final Locator locator;
     final GuestCache cache;
+    final OpenFiles openFiles;
 
-    FuseSession(Share share, FuseReply reply, Leases leases, FolderWatch watch) {
+    /** The flags of the reply to INIT; 0 in the state of an earlier version. */
+    int flags;
+
+    FuseSession(
+            Share share,
+            FuseReply reply,
+            Leases leases,
+            FolderWatch watch,
+            OutdatedFiles outdated) {
         this.share = share;
         this.reply = reply;
         ranges = new RangeLocks(share);
         locator = new Locator(share, nodes, handles);
         cache = new GuestCache(share, nodes, handles, locator, leases, watch);
+        openFiles = new OpenFiles(share, nodes, watch, outdated);
+    }
+
+    /** Whether guest and device have agreed on a flag of INIT. */
+    boolean negotiated(int flag) {
+        return (flags & flag) != 0;
+    }
+
+    /** The request is about to cause these kinds of inotify events for a name in a directory. */
+    void expect(int directory, String name, int kinds) {
+        cache.watch.expect(nodes.id(directory), name, kinds);
+    }
+
+    /** The request is about to cause these kinds of inotify events for a node. */
+    void expect(int node, int kinds) {
+        expect(node, "", kinds);
+        if (!tree.isRemoved(node)) {
+            expect(tree.parent(node), tree.name(node), kinds);
+        } else if (!tree.name(node).isEmpty()) {
+            cache.watch.expect(OwnChange.ANYWHERE, tree.name(node), kinds);
+        }
     }
 
     /** See {@link Locator#find}. */
@@ -51,15 +83,48 @@ final class FuseSession {
         return find(directory);
     }
 
-    /** Gives a new file its owner and mode; a set-group-ID directory passes its group on. */
-    void made(FuseRequest by, Entry directory, Inode file, int permissions, int mode, long device) {
+    /** A directory that is about to get a name. */
+    Entry toCreate(int directory, String name) {
+        expect(directory, name, Inotify.CREATE | Inotify.ATTRIB);
+        return toChange(directory);
+    }
+
+    /**
+     * Gives a new file its permissions, owner and ACLs.
+     *
+     * @param mode the bits that only its {@link Notes note} has
+     */
+    void made(
+            FuseRequest by,
+            Entry directory,
+            Inode file,
+            Inheritance inherited,
+            int mode,
+            long device) {
+        FileStatus status = file.status();
+        int permissions = inherited.mode() & PERMISSIONS;
+        if ((permissions & ~status.mode()) != 0) {
+            undoUmask(file, status.mode() & 07777 | permissions);
+            status = file.status();
+        }
+        own(by, directory, file, status, mode, device);
+        if (inherited.hasAcl()) {
+            try (Entry entry =
+                    switch (file) {
+                        case Entry found -> found.duplicate();
+                        case OpenFile open -> open.entry();
+                    }) {
+                inherited.apply(share, entry);
+            }
+        }
+    }
+
+    /** Gives a new file its owner; a set-group-ID directory passes its group on. */
+    void own(
+            FuseRequest by, Entry directory, Inode file, FileStatus status, int mode, long device) {
         FileStatus above = directory.status();
         Notes.Note parent = share.notes().of(directory, above);
         boolean inherits = (parent.modeOf(above) & SET_GROUP_ID) != 0;
-        FileStatus status = file.status();
-        if ((permissions & PERMISSIONS & ~status.mode()) != 0) {
-            undoUmask(file, status.mode() & 07777 | permissions & PERMISSIONS);
-        }
         int noted = inherits && status.type() == FileStatus.DIRECTORY ? mode | SET_GROUP_ID : mode;
         share.notes()
                 .made(file, status, by.user, inherits ? parent.group() : by.group, noted, device);
@@ -160,9 +225,10 @@ final class FuseSession {
     }
 
     /** Replies with {@code fuse_attr}. */
-    private void replyStatus(int node, Inode file, FileStatus s, boolean beforeRead) {
+    void replyStatus(int node, Inode file, FileStatus s, boolean beforeRead) {
         int modifiedNanos = cache.modifiedNanos(node, s, beforeRead);
         Notes.Note seen = share.notes().of(file, s);
+        openFiles.reported(node, s.size());
         reply.u64(share.number(s)).u64(s.size()).u64(s.blocks());
         reply.u64(s.accessed()).u64(s.modified()).u64(s.changed());
         reply.u32(s.accessedNanos()).u32(modifiedNanos).u32(s.changedNanos());
@@ -179,6 +245,7 @@ final class FuseSession {
     void close() {
         ranges.reset();
         cache.watch.removeAll();
+        openFiles.close();
         locator.close();
         handles.all().forEach(handles::makeStale);
     }

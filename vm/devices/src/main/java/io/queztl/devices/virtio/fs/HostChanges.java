@@ -3,6 +3,8 @@ package io.queztl.devices.virtio.fs;
 import io.queztl.linux.Inotify;
 import java.util.Queue;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.Lock;
 import org.jspecify.annotations.Nullable;
@@ -24,7 +26,7 @@ public final class HostChanges implements AutoCloseable {
 
     private final FuseServer server;
     private final Lock serving;
-    private final Inotify inotify;
+    private final Semaphore arrived = new Semaphore(0);
     private final Queue<Change> pending = new LinkedBlockingQueue<>(MOST_PENDING);
     private final AtomicBoolean overflowed = new AtomicBoolean();
     private final ChangeList list = new ChangeList();
@@ -33,7 +35,7 @@ public final class HostChanges implements AutoCloseable {
     HostChanges(FuseServer server, Lock serving) {
         this.server = server;
         this.serving = serving;
-        inotify = server.watch.open();
+        server.watch.open();
         server.watch.listen(this::reported);
     }
 
@@ -41,7 +43,9 @@ public final class HostChanges implements AutoCloseable {
         if (event.is(Inotify.OVERFLOW) || !pending.offer(new Change(event, directoryId))) {
             overflowed.set(true);
         }
-        inotify.wake();
+        if (arrived.availablePermits() == 0) {
+            arrived.release();
+        }
     }
 
     /** Waits for changes, and returns them as the input of the agent's {@code -e}. */
@@ -55,11 +59,10 @@ public final class HostChanges implements AutoCloseable {
             if (changes.length > 0) {
                 return changes;
             }
-            // Each write of the guest would wake a thread that polls.
-            if (!server.watch.takeOwnChanges()) {
-                inotify.await(IDLE_MILLIS);
+            if (arrived.tryAcquire(IDLE_MILLIS, TimeUnit.MILLISECONDS)) {
+                Thread.sleep(GATHER_MILLIS);
+                arrived.drainPermits();
             }
-            Thread.sleep(GATHER_MILLIS);
         }
     }
 

@@ -92,7 +92,9 @@ final class SessionSnapshot {
             FuseSession s,
             VirtioDeviceState common,
             boolean filling,
-            List<VirtioFsState.Waiter> waiting) {
+            List<VirtioFsState.Waiter> waiting,
+            VirtioFsState.@Nullable Held agent,
+            List<VirtioFsState.Held> withheld) {
         s.locator.locateDisplaced();
         OpenNodes open = OpenNodes.of(s);
         Set<Integer> saved = new HashSet<>(open.named);
@@ -133,7 +135,10 @@ final class SessionSnapshot {
                 waiting,
                 folder(s),
                 deleted,
-                s.cache.leases.areInUse());
+                s.cache.leases.areInUse(),
+                s.flags,
+                agent,
+                withheld);
     }
 
     private static VirtioFsState.@Nullable Folder folder(FuseSession s) {
@@ -147,6 +152,7 @@ final class SessionSnapshot {
 
     /** Fills an empty session. */
     static void restore(FuseSession s, VirtioFsState state) {
+        s.flags = state.flags();
         s.cache.leases.restore(state.leased());
         boolean sameFolder = state.folder() != null && state.folder().equals(folder(s));
         state.nodes().forEach(node -> s.nodes.restore(node, sameFolder));
@@ -181,6 +187,7 @@ final class SessionSnapshot {
                 s.handles.makeStale(handle);
             }
         }
+        s.handles.all().forEach(s.openFiles::reopened);
         lost.values().forEach(s.share::warnOfLostLock);
     }
 

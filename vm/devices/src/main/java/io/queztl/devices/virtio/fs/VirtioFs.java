@@ -1,6 +1,7 @@
 package io.queztl.devices.virtio.fs;
 
 import static io.queztl.devices.share.Errno.EINTR;
+import static io.queztl.devices.share.Errno.ENOENT;
 import static io.queztl.devices.virtio.fs.FuseLayout.OUT_HEADER;
 
 import io.queztl.devices.share.InputGate;
@@ -8,11 +9,14 @@ import io.queztl.devices.share.RetryTimer;
 import io.queztl.devices.share.Share;
 import io.queztl.devices.share.ShareException;
 import io.queztl.devices.virtio.DescriptorChain;
+import io.queztl.devices.virtio.HeldChain;
 import io.queztl.devices.virtio.MalformedRingException;
 import io.queztl.devices.virtio.VirtioDevice;
 import io.queztl.devices.virtio.VirtioDeviceState;
 import io.queztl.devices.virtio.Virtqueue;
 import io.queztl.devices.virtio.VirtqueueState;
+import io.queztl.devices.virtio.fs.FuseServer.Served;
+import io.queztl.devices.virtio.fs.VirtioFsState.Held;
 import io.queztl.devices.virtio.fs.VirtioFsState.Waiter;
 import io.queztl.images.disk.ScatterList;
 import io.queztl.machine.memory.GuestMemory;
@@ -24,6 +28,7 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
@@ -77,6 +82,8 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
     private final DescriptorChain chain;
     private final ScatterList list;
     private final RetryTimer retry;
+    private final WithheldReplies withheld;
+    private final ChangePoller poller;
     private final int requestQueues;
 
     /** A bit for each queue whose waiters are to be tried again. */
@@ -87,6 +94,7 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
     /** Guards the server. A vCPU only tries it, after the queue's lock. */
     private final ReentrantLock serving = new ReentrantLock();
 
+    private Served lastServed = Served.NOT_YET; // guarded by serving
     private long meanNanos; // guarded by serving
     private final boolean local;
     private volatile long slowUntil = System.nanoTime();
@@ -105,10 +113,17 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
         this.share = share;
         this.tag = tag;
         local = share.isLocal();
-        server = new FuseServer(share, gate);
+        server = new FuseServer(share, gate, this::wakeAgent);
         chain = new DescriptorChain(memory);
         list = new ScatterList(memory.ram());
         retry = new RetryTimer(name, this::wakeWaiters);
+        poller = new ChangePoller(name, server, this::wakeAgent);
+        withheld = new WithheldReplies(gate);
+        gate.onRefreshed(() -> {
+            if (!withheld.isEmpty()) {
+                kickRequests();
+            }
+        });
         byte[] ascii = tag.getBytes(StandardCharsets.US_ASCII);
         for (int i = 0; i < ascii.length; i++) {
             setConfig(i, 1, ascii[i]);
@@ -133,6 +148,7 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
      * @throws io.queztl.linux.LinuxException if the user has too many inotify instances
      */
     public HostChanges hostChanges() {
+        poller.start();
         return new HostChanges(server, serving);
     }
 
@@ -172,14 +188,16 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
             ring.disableNotifications();
             while (ring.pop(chain)) {
                 long begun = System.nanoTime();
-                if (chain.readable() + chain.writable() > NOW_BYTES
-                        || !server.serveShort(chain, list)) {
+                Served result =
+                        chain.readable() + chain.writable() > NOW_BYTES
+                                ? Served.NOT_YET
+                                : server.serveShort(queue - REQUESTS, chain, list);
+                if (result == Served.NOT_YET) {
                     ring.unpop(chain);
                     return false;
                 }
                 long now = System.nanoTime();
-                ring.push(chain, chain.written());
-                complete(queue, ring);
+                deliver(queue, ring, result);
                 meanNanos += (now - begun - meanNanos) / MEAN_OF;
                 if (meanNanos > SLOW_NANOS) {
                     meanNanos = SLOW_NANOS / 2;
@@ -211,16 +229,11 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
         }
         do {
             ring.disableNotifications();
-            retryWaiters(queue, ring);
+            resume(queue, ring);
             // FORGETs must get their turn, however busy the other queue is.
             for (int served = 0; ring.pop(chain); served++) {
-                if (serve(queue)) {
-                    ring.push(chain, chain.written());
-                    complete(queue, ring);
-                } else if (queue < REQUESTS) {
-                    throw new MalformedRingException("a lock request in the wrong queue");
-                }
-                retryWaiters(queue, ring);
+                deliver(queue, ring, serve(queue));
+                resume(queue, ring);
                 if (served == QUEUE_SIZE) {
                     kick(queue);
                     return;
@@ -229,10 +242,16 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
         } while (ring.enableNotifications());
     }
 
-    private boolean serve(int queue) {
+    private Served serve(int queue) {
         busy = true;
         try {
-            return unlocked(queue, () -> server.serve(queue - REQUESTS, chain, list) ? 1 : 0) == 1;
+            unlocked(
+                    queue,
+                    () -> {
+                        lastServed = server.serve(queue - REQUESTS, chain, list);
+                        return 0;
+                    });
+            return lastServed;
         } catch (IOException e) {
             throw new IllegalStateException(e); // the server throws none
         } finally {
@@ -240,8 +259,68 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
         }
     }
 
+    /** Gives the chain of a request back, unless it has to wait. */
+    private void deliver(int queue, Virtqueue ring, Served result) {
+        if (result == Served.AWAITS_LOCK || result == Served.AWAITS_CHANGE) {
+            if (queue < REQUESTS) {
+                throw new MalformedRingException("a blocking request in the wrong queue");
+            }
+            if (result == Served.AWAITS_CHANGE) {
+                poller.start();
+                endAgentsWait(queue, ring); // A round may have been requested meanwhile.
+            }
+            return;
+        }
+        if (result != Served.URGENT) {
+            passGate();
+        }
+        if (result == Served.NEWS && withheld.withhold(queue - REQUESTS, chain)) {
+            retry.schedule();
+        } else {
+            ring.push(chain, chain.written());
+            completeAtOnce(queue, ring);
+        }
+    }
+
+    /** Gives back the chains of a queue that have waited long enough. */
+    private void resume(int queue, Virtqueue ring) {
+        endAgentsWait(queue, ring);
+        if (!withheld.isEmpty()) {
+            if (withheld.release(queue - REQUESTS, ring, chain)) {
+                completeAtOnce(queue, ring);
+            }
+            retry.schedule();
+        }
+        retryWaiters(queue, ring);
+    }
+
+    private void wakeAgent() {
+        if (server.refresh.waiter() instanceof Held waiter) {
+            kick(REQUESTS + waiter.queue());
+        }
+    }
+
+    private void endAgentsWait(int queue, Virtqueue ring) {
+        if (server.refresh.takeDue(queue - REQUESTS, memory) instanceof Held waiter) {
+            writeReply(waiter.chain(), waiter.unique(), ENOENT);
+            ring.push(chain, chain.written());
+            completeAtOnce(queue, ring);
+        }
+    }
+
+    private void writeReply(HeldChain held, long unique, int errno) {
+        held.resume(chain, OUT_HEADER);
+        server.reply.begin(unique);
+        server.reply.error(errno);
+        server.reply.writeTo(chain);
+    }
+
     private void wakeWaiters() {
         retryDue.set(-1);
+        kickRequests();
+    }
+
+    private void kickRequests() {
         for (int i = 0; i < requestQueues; i++) {
             kick(REQUESTS + i);
         }
@@ -270,12 +349,8 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
                                 : FuseLocks.retry(server.session, waiter);
                 if (errno != FuseLocks.STILL_WAITING) {
                     all.remove();
-                    waiter.chain().resume(chain, OUT_HEADER);
-                    server.reply.begin(waiter.unique());
-                    server.reply.error(errno);
-                    server.reply.writeTo(chain);
-                    ring.push(chain, chain.written());
-                    complete(queue, ring);
+                    writeReply(waiter.chain(), waiter.unique(), errno);
+                    deliver(queue, ring, Served.NEWS);
                 }
             }
         }
@@ -285,11 +360,17 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
     @Override
     protected void queueReset(int queue) {
         server.locks.waiters.removeIf(waiter -> waiter.queue() == queue - REQUESTS);
+        withheld.drop(queue - REQUESTS);
+        if (server.refresh.waiter() instanceof Held waiter && waiter.queue() == queue - REQUESTS) {
+            server.refresh.setWaiter(null);
+        }
     }
 
     @Override
     protected void deviceReset() {
         server.locks.waiters.clear();
+        server.refresh.setWaiter(null);
+        withheld.restore(List.of());
         server.reset();
     }
 
@@ -303,7 +384,9 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
                         server.session,
                         commonState(),
                         share.filling() || !server.mounted,
-                        List.copyOf(server.locks.waiters));
+                        List.copyOf(server.locks.waiters),
+                        server.refresh.waiter(),
+                        withheld.state());
             } finally {
                 serving.unlock();
             }
@@ -329,6 +412,12 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
                 || !state.waiting().stream().allMatch(this::isValid)) {
             throw new IllegalArgumentException("the saved lock requests are invalid");
         }
+        List<Held> replies = Objects.requireNonNullElse(state.withheld(), List.of());
+        if (replies.size() > WithheldReplies.MOST
+                || !replies.stream().allMatch(held -> isRequestQueue(held.queue()))
+                || state.agent() instanceof Held agent && !isRequestQueue(agent.queue())) {
+            throw new IllegalArgumentException("the saved pending requests are invalid");
+        }
         atRest(() -> {
             restoreCommon(withAllQueues(state.common()));
             deviceReset();
@@ -341,14 +430,21 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
                         "a shared folder's saved files are inconsistent", e);
             }
             server.locks.waiters.addAll(state.waiting());
+            server.refresh.setWaiter(state.agent());
+            withheld.restore(replies);
+            if (state.agent() != null) {
+                poller.start();
+            }
             return true;
         });
     }
 
     private boolean isValid(Waiter waiter) {
-        return FuseLocks.isValid(waiter.lock())
-                && waiter.queue() >= 0
-                && waiter.queue() < requestQueues;
+        return FuseLocks.isValid(waiter.lock()) && isRequestQueue(waiter.queue());
+    }
+
+    private boolean isRequestQueue(int index) {
+        return index >= 0 && index < requestQueues;
     }
 
     /** The device of an earlier version had one request queue; its driver ignores the others. */
@@ -366,6 +462,7 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
     public void close() {
         super.close();
         retry.close();
+        poller.close();
         server.watch.close();
         // A request that hangs on the host keeps its files, so that close does not block forever.
         if (!busy) {

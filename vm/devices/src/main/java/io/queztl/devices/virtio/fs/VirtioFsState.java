@@ -20,6 +20,9 @@ import org.jspecify.annotations.Nullable;
  * @param folder the identity of the shared folder; null in the state of an earlier version
  * @param deleted the files that it has open, and that have no name any more
  * @param leased whether it may use cached names and attributes without asking
+ * @param flags those of the reply to INIT; 0 in the state of an earlier version
+ * @param agent its agent's request that waits for outdated files, or null
+ * @param withheld its requests whose replies wait for that agent, oldest first
  */
 public record VirtioFsState(
         VirtioDeviceState common,
@@ -30,7 +33,19 @@ public record VirtioFsState(
         List<Waiter> waiting,
         @Nullable Folder folder,
         @Nullable List<Deleted> deleted,
-        boolean leased) {
+        boolean leased,
+        int flags,
+        @Nullable Held agent,
+        @Nullable List<Held> withheld) {
+    /**
+     * A request whose chain is not given back yet.
+     *
+     * @param queue the index of its queue among the request queues
+     * @param unique the guest's number of the request, if it has no reply yet
+     * @param written the bytes of its reply, if it has one
+     */
+    public record Held(HeldChain chain, int queue, long unique, long written) {}
+
     /** The {@link io.queztl.devices.share.FileId} of the shared folder; a copy has another. */
     public record Folder(long inode, int birth) {}
 

@@ -4,6 +4,7 @@ import static io.queztl.devices.share.Errno.ENOENT;
 import static io.queztl.devices.share.Errno.ESTALE;
 import static io.queztl.devices.virtio.fs.FuseLayout.*;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -11,6 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -102,6 +104,31 @@ class FuseCacheTest extends FuseFixture {
         Files.move(shared.resolve("a"), temporary.resolve("a"));
         assertThat(errno(LOOKUP, inner, "x")).isEqualTo(ESTALE);
         assertThat(errno(CREATE, inner, O_RDWR, 0644, 0L, "x")).isEqualTo(ESTALE);
+    }
+
+    private static int run(String... command) throws Exception {
+        Process process = new ProcessBuilder(command).start();
+        assertThat(process.waitFor(1, TimeUnit.MINUTES)).isTrue();
+        return process.exitValue();
+    }
+
+    @Test
+    void bindMountThatTheGuestHasRead_canBeUnmounted() throws Exception {
+        Path other = Files.createDirectories(temporary.resolve("other/inner")).getParent();
+        Files.createFile(temporary.resolve("other/file"));
+        String below = Files.createDirectory(shared.resolve("below")).toString();
+        assumeTrue(
+                run("mount", "--bind", String.valueOf(other), below) == 0, "only root can mount");
+        try {
+            long directory = lookUp("below");
+            ok(LOOKUP, directory, "inner");
+            long file = ok(LOOKUP, directory, "file").getLong();
+            ok(RELEASE, file, ok(OPEN, file, 0, 0).getLong());
+            assertThat(run("umount", below)).isZero();
+            assertThat(errno(GETATTR, file, 0, 0, 0L)).isEqualTo(ESTALE);
+        } finally {
+            run("umount", "--lazy", below);
+        }
     }
 
     @Test

@@ -117,7 +117,10 @@ class FuseConfinementTest extends FuseFixture {
                         s.waiting(),
                         s.folder(),
                         s.deleted(),
-                        s.leased()));
+                        s.leased(),
+                        0,
+                        null,
+                        null));
         assertThat(readOnly.writable()).isFalse();
         assertThat(fs.state().files())
                 .containsExactly(new VirtioFsState.File(handle, 0, O_RDWR, F_UNLCK, 0));
@@ -134,7 +137,10 @@ class FuseConfinementTest extends FuseFixture {
                                         List.of(),
                                         null,
                                         null,
-                                        false)))
+                                        false,
+                                        0,
+                                        null,
+                                        null)))
                 .isInstanceOf(IllegalArgumentException.class);
     }
 

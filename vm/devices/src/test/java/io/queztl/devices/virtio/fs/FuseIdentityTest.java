@@ -55,7 +55,10 @@ class FuseIdentityTest extends FuseFixture {
                         s.waiting(),
                         s.folder(),
                         s.deleted(),
-                        s.leased()));
+                        s.leased(),
+                        s.flags(),
+                        null,
+                        null));
     }
 
     @Test

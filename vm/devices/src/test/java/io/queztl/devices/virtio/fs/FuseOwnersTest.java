@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.devices.share.DefaultOwner;
 import io.queztl.devices.share.Share;
+import io.queztl.linux.FileStatus;
 import io.queztl.linux.HostFolder;
 import io.queztl.linux.HostFolder.Entry;
 import java.nio.file.Files;
@@ -56,6 +57,26 @@ class FuseOwnersTest extends FuseFixture {
             mountAsVolume(user);
             assertThat(owner(lookUp("file"))).isEqualTo(999);
             assertThat(owner(lookUp("backup"))).isZero();
+        }
+    }
+
+    @Test
+    void chownThatStoresNothingOnTheHost_renewsTheChangeTime() throws Exception {
+        Files.createSymbolicLink(shared.resolve("link"), shared.resolve("none"));
+        for (String name : new String[] {"link", "file"}) {
+            try (Entry file = share(false, false).folder().find(name)) {
+                while (file.status().changedRecently()) {
+                    Thread.sleep(5);
+                }
+                FileStatus before = file.status();
+                int user = name.equals("link") ? 77 : 0;
+                ok(FuseLayout.SETATTR, lookUp(name), FuseLayout.SET_USER, new byte[72], user, 0, 0);
+                FileStatus after = file.status();
+                assertThat(after.changed() * 1_000_000_000 + after.changedNanos())
+                        .as(name)
+                        .isGreaterThan(before.changed() * 1_000_000_000 + before.changedNanos());
+                assertThat(after.modifiedNanos()).isEqualTo(before.modifiedNanos());
+            }
         }
     }
 

@@ -1,0 +1,118 @@
+package io.queztl.devices.virtio.fs;
+
+import io.queztl.devices.share.InputGate;
+import java.util.LinkedHashSet;
+import java.util.SequencedSet;
+
+/**
+ * The open files that others have written to, by node ID, until the guest's agent has refreshed
+ * them ({@link FuseRefresh}). It does so in rounds, which begin only when they are requested, so a
+ * host that writes all the time cannot keep it busy. Times are those of {@link System#nanoTime}.
+ * Any thread may call.
+ */
+final class OutdatedFiles implements InputGate.Refresh {
+    /** How long input waits for an agent that makes no progress. */
+    private static final long PATIENCE_NANOS = 2_000_000_000;
+
+    private final InputGate gate;
+    private final Runnable wake;
+    private final SequencedSet<Integer> waiting = new LinkedHashSet<>();
+    private final SequencedSet<Integer> round = new LinkedHashSet<>();
+    private long waitingSince;
+    private long roundSince;
+    private boolean inRound;
+    private boolean requested;
+    private boolean hasAgent;
+    private boolean awaited;
+    private long awaitedSince;
+
+    /**
+     * @param wake runs when a round is requested; it must not wait
+     */
+    OutdatedFiles(InputGate gate, Runnable wake) {
+        this.gate = gate;
+        this.wake = wake;
+    }
+
+    /** Adds a file for the next round; returns true if it is the first. */
+    synchronized boolean add(int id) {
+        boolean first = waiting.isEmpty();
+        if (first) {
+            waitingSince = System.nanoTime();
+        }
+        waiting.add(id);
+        return first;
+    }
+
+    /** A file is no longer open. */
+    synchronized void remove(int id) {
+        waiting.remove(id);
+        round.remove(id);
+    }
+
+    /** The guest's mount has ended. */
+    synchronized void clear() {
+        waiting.clear();
+        round.clear();
+        inRound = requested = hasAgent = awaited = false;
+    }
+
+    /** Sets whether the guest has an agent; without one, no input waits. */
+    synchronized void setAgent(boolean present) {
+        hasAgent = present;
+    }
+
+    /** Requests a round if any file needs one. */
+    synchronized void request() {
+        if (!requested && !waiting.isEmpty()) {
+            requested = true;
+            wake.run();
+        }
+    }
+
+    synchronized boolean isRequested() {
+        return requested;
+    }
+
+    /** The agent is done with the last file; returns the next, or 0 if it is to wait. */
+    int next() {
+        boolean ended;
+        int id;
+        synchronized (this) {
+            hasAgent = true;
+            awaited = false;
+            ended = inRound && round.isEmpty();
+            if (round.isEmpty()) {
+                if (requested) {
+                    round.addAll(waiting);
+                    roundSince = waitingSince;
+                    waiting.clear();
+                    requested = false;
+                }
+                inRound = !round.isEmpty();
+            }
+            id = inRound ? round.removeFirst() : 0;
+        }
+        if (ended) {
+            gate.refreshed();
+        }
+        return id;
+    }
+
+    @Override
+    public synchronized boolean isDone(long time) {
+        boolean needsRound = !waiting.isEmpty() && waitingSince - time <= 0;
+        if (!hasAgent || !needsRound && !(inRound && roundSince - time <= 0)) {
+            return true;
+        }
+        if (needsRound) {
+            request();
+        }
+        long now = System.nanoTime();
+        if (!awaited) {
+            awaited = true;
+            awaitedSince = now;
+        }
+        return now - awaitedSince > PATIENCE_NANOS;
+    }
+}

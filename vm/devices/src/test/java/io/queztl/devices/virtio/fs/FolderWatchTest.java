@@ -1,0 +1,77 @@
+package io.queztl.devices.virtio.fs;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.devices.share.InputGate;
+import io.queztl.linux.HostFolder;
+import io.queztl.linux.HostFolder.Entry;
+import io.queztl.linux.Inotify;
+import io.queztl.testkit.time.ManualTimers;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What the host changes during a request of the guest is not taken for the guest's change. */
+class FolderWatchTest {
+    private static final int OUT = 2, SOURCE = 3;
+
+    @TempDir Path folder = Path.of("");
+    private final InputGate gate = new InputGate(new ManualTimers());
+    private final FolderWatch watch =
+            new FolderWatch(new Leases(gate), new OutdatedFiles(gate, () -> {}));
+    private final List<String> reported = new ArrayList<>();
+
+    private static String event(int id, int kind) {
+        return id + " " + kind;
+    }
+
+    private Path file(int id) {
+        return folder.resolve(id + "/index.js");
+    }
+
+    @BeforeEach
+    void watchTwoDirectories() throws Exception {
+        watch.open();
+        watch.listen((event, id) -> reported.add(event(id, event.mask())));
+        for (int id : new int[] {OUT, SOURCE}) {
+            Path directory = Files.createDirectory(folder.resolve(Integer.toString(id)));
+            Files.createFile(file(id));
+            try (HostFolder opened = FuseFixture.open(directory);
+                    Entry entry = opened.find("")) {
+                watch.add(id, entry);
+            }
+        }
+    }
+
+    @AfterEach
+    void close() {
+        watch.close();
+    }
+
+    @Test
+    void sameNameElsewhere_andAnotherKindOfChange_areReported() throws Exception {
+        watch.expect(OUT, "index.js", Inotify.MODIFY | Inotify.CLOSE_WRITE);
+        Files.writeString(file(OUT), "by the guest");
+        Files.writeString(file(SOURCE), "by the host");
+        Files.delete(file(OUT));
+        watch.endRequest(true);
+        assertThat(reported)
+                .containsExactly(
+                        event(SOURCE, Inotify.MODIFY),
+                        event(SOURCE, Inotify.CLOSE_WRITE),
+                        event(OUT, Inotify.DELETE));
+    }
+
+    @Test
+    void changeThatTheGuestHasFailedToMake_isReported() throws Exception {
+        watch.expect(OUT, "index.js", Inotify.DELETE);
+        Files.delete(file(OUT));
+        watch.endRequest(false);
+        assertThat(reported).containsExactly(event(OUT, Inotify.DELETE));
+    }
+}

@@ -1,0 +1,132 @@
+package io.queztl.devices.virtio.fs;
+
+import static io.queztl.devices.share.Errno.ENOENT;
+import static io.queztl.devices.virtio.fs.FuseLayout.*;
+import static java.nio.file.StandardOpenOption.APPEND;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.testkit.virtio.VirtqueueDriver.Buffer;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** The agent learns of the host's writes to open files, and input waits until it has acted. */
+class FuseRefreshTest extends FuseFixture {
+    /** The offset of {@code size} in {@code fuse_entry_out}. */
+    private static final int SIZE = OUT_HEADER + 48;
+
+    private long node;
+
+    private static byte[] agents(byte[] message) {
+        ByteBuffer.wrap(message).order(ByteOrder.LITTLE_ENDIAN).putInt(28, FuseRefresh.GROUP);
+        return message;
+    }
+
+    private static byte[] next() {
+        return agents(message(LOOKUP, FuseRefresh.DIRECTORY_ID, "next"));
+    }
+
+    @BeforeEach
+    void startAgent() throws Exception {
+        assertThat(send(agents(message(LOOKUP, ROOT_ID, "any"))).getLong())
+                .isEqualTo(FuseRefresh.DIRECTORY_ID);
+        node = lookUp("file");
+    }
+
+    /** Sends a request without waiting for its reply, and returns the ID of its chain. */
+    private int submit(long address, byte[] message) {
+        memory.write(address + 256, message);
+        int id =
+                queues[1].add(
+                        List.of(
+                                new Buffer(address + 256, message.length, false),
+                                new Buffer(address + IN_HEADER, OUT_HEADER, true),
+                                new Buffer(address + 512, 256, true)));
+        registers.notifyQueue(1);
+        return id;
+    }
+
+    private void agentWaits() throws Exception {
+        submit(WAITER, next());
+        ok(READ, node, ok(OPEN, node, 0, 0).getLong(), 0L, 1);
+    }
+
+    private void assertRefreshed(long size) throws Exception {
+        ByteBuffer found = send(next());
+        assertThat(found.getLong(OUT_HEADER)).isEqualTo(node);
+        assertThat(found.getLong(SIZE)).isEqualTo(size);
+        ByteBuffer opened = send(agents(message(OPEN, node, 0, 0)));
+        assertThat(opened.getInt(OUT_HEADER + 8) & KEEP_CACHE).isZero();
+        ok(RELEASE, node, opened.getLong());
+    }
+
+    private boolean admitsInput() {
+        return gate.isOpen() && gate.isRefreshed(System.nanoTime());
+    }
+
+    @Test
+    void writeByAnyName_wakesTheAgent_andHoldsInputUntilItReturns() throws Exception {
+        agentWaits();
+        Path link = Files.createLink(temporary.resolve("link"), shared.resolve("file"));
+        Files.writeString(link, "+", APPEND);
+        assertThat(awaitWaiter()).isEqualTo(ENOENT);
+        assertRefreshed(8);
+        assertThat(admitsInput()).isFalse();
+        agentWaits();
+        assertThat(admitsInput()).isTrue();
+    }
+
+    @Test
+    void replyThatAnnouncesAWrite_followsTheRefresh_alsoAfterARestore() throws Exception {
+        agentWaits();
+        Files.writeString(shared.resolve("file"), "new");
+        Files.createFile(shared.resolve("done"));
+        assertThat(awaitWaiter()).isEqualTo(ENOENT);
+        int lookup = submit(WAITER + 1024, message(LOOKUP, ROOT_ID, "done"));
+        assertRefreshed(3);
+
+        VirtioFs fs = (VirtioFs) device;
+        VirtioFsState state = fs.state();
+        assertThat(state.withheld()).hasSize(1);
+        fs.restore(state);
+        fs.resume();
+        assertThat(await(1).id()).isEqualTo(lookup);
+    }
+
+    @Test
+    void restoredGuest_hasItsOpenFilesRefreshedBeforeAnyInput() throws Exception {
+        agentWaits();
+        VirtioFs fs = (VirtioFs) device;
+        fs.restore(fs.state());
+        fs.resume();
+        assertThat(admitsInput()).isFalse();
+        assertThat(awaitWaiter()).isEqualTo(ENOENT);
+        assertRefreshed(7);
+    }
+
+    @Test
+    void writeBetweenLookupAndOpen_isRefreshedBeforeTheOpenReturns() throws Exception {
+        submit(WAITER, next());
+        Files.writeString(shared.resolve("file"), "+", APPEND);
+        int open = submit(WAITER + 1024, message(OPEN, node, 0, 0));
+        assertThat(awaitWaiter()).isEqualTo(ENOENT);
+        assertRefreshed(8);
+        submit(WAITER, next());
+        assertThat(await(1).id()).isEqualTo(open);
+    }
+
+    @Test
+    void ownWritesAndWritesToClosedFiles_needNoRefresh() throws Exception {
+        submit(WAITER, next());
+        long handle = ok(OPEN, node, O_RDWR, 0).getLong();
+        ok(WRITE, node, handle, 7L, 1, 0, 0L, O_APPEND, 0, new byte[1]);
+        ok(RELEASE, node, handle);
+        ok(RELEASE, node, ok(OPEN, node, 0, 0).getLong());
+        Files.writeString(shared.resolve("file"), "other");
+        assertThat(admitsInput()).isTrue();
+    }
+}
