@@ -12,6 +12,7 @@
  *   agent -i PID
  *   agent -m TEXT...
  *   agent -r [PATH...]
+ *   agent -wTAG
  *
  *   PROGRAM  is run at once, and its end is the agent's; without one, the agent stays.
  *   -a  sets the extended attributes of what was unpacked in FOLDER from the tar archive that
@@ -29,6 +30,7 @@
  *   -r  relays Unix sockets at these paths, or else TCP ports, by its standard input and output
  *   -s  limits, groups and capabilities of PROGRAM
  *   -t  PROGRAM has the streams that the agent has, a terminal or not, and no agent
+ *   -w  leaves a process that refreshes the open files of a shared folder when the host writes to them
  */
 #include "agent.h"
 
@@ -344,6 +346,7 @@ static int begin(int count, char **words)
     if (count > 2 && same(words[1], "-m")) return search_memory(words + 2, count - 2);
     if (count == 2 && same(words[1], "-f")) return freeze_file_systems();
     if (count == 2 && starts(words[1], "-e")) return replay_changes(words[1] + 2);
+    if (count == 2 && starts(words[1], "-w")) return refresh_files(words[1] + 2);
     if (count >= 2 && same(words[1], "-r")) return relay(words + 2, count - 2);
     if (count == 3 && same(words[1], "-i")) {
         const char *command = words[2];

@@ -116,8 +116,9 @@ int serve_as_init(int command);
 /* attributes.c: false if not all could be set. */
 int set_attributes(const char *folder, long at);
 
-/* events.c: returns the exit status. */
+/* events.c: these return the exit status. */
 int replay_changes(const char *tag);
+int refresh_files(const char *tag);
 /* Whether a test holds for an entry of a folder whose name is a number. */
 int any_numbered(int parent, const char *path, int (*test)(int folder, const char *name));
 

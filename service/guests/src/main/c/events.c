@@ -1,6 +1,7 @@
 /*
  * Repeats the host's changes to a shared folder, so that the kernel raises inotify events. The device
  * recognises these calls by their group, and changes nothing (docs/inside/file-events.md).
+ * Also refreshes open files that the host has written to (docs/inside/share-cache.md).
  */
 #include "agent.h"
 #include <linux/mount.h>
@@ -12,8 +13,14 @@
 #define BEFORE_UNLINK (AS_IT_IS + 2)
 #define BEFORE_RMDIR (AS_IT_IS + 3)
 
+/* The group of FuseRefresh. */
+#define REFRESH (AS_IT_IS + 4)
+
 #define UTIME_NOW 0x3fffffff
 #define UTIME_OMIT 0x3ffffffe
+
+#define SCHED_FIFO 1
+#define MOST_FAILURES 64
 
 #define FAILED 1
 #define UNWATCHED 2
@@ -149,4 +156,27 @@ int replay_changes(const char *tag)
         previous = at;
     }
     return 0;
+}
+
+/* Returns once the device knows of this agent, and leaves a child that runs until it is killed. */
+int refresh_files(const char *tag)
+{
+    int root = mount_again(tag), priority = 1;
+    if (root < 0) return FAILED;
+    view(REFRESH);
+    int folder = SYS(openat, root, ".queztl-refresh", O_PATH | O_DIRECTORY);
+    if (folder < 0) return FAILED;
+    long child = SYS(fork, 0);
+    if (child) return child < 0 ? FAILED : 0;
+    SYS(setsid, 0);
+    SYS(chdir, "/");
+    for (int file = 0; file < folder; file++) SYS(close, file);
+    /* All input of the guest waits for this process. */
+    SYS(sched_setscheduler, 0, SCHED_FIFO, &priority);
+    for (int failures = 0; failures < MOST_FAILURES;) {
+        int file = SYS(openat, folder, "next", O_RDONLY | O_NONBLOCK);
+        failures = file >= 0 || file == -ENOENT ? 0 : failures + 1;
+        if (file >= 0) SYS(close, file);
+    }
+    return FAILED;
 }
