@@ -121,6 +121,36 @@ static void identities(void) {
     close(fifo);
 }
 
+static int opens_as(int user, const char *name, int flags) {
+    CHECK(setegid(user) == 0 && seteuid(user) == 0);
+    int file = open(name, flags, 0666);
+    CHECK(seteuid(0) == 0 && setegid(0) == 0);
+    return file >= 0 && close(file) == 0;
+}
+
+static void acls(void) {
+    /* user::rwx user:33:rwx user:34:--- group::--- mask::rwx other::r-x */
+    unsigned acl[] = {2, 0x70001, -1, 0x70002, 33, 0x2, 34, 0x4, -1, 0x70010, -1, 0x50020, -1};
+    struct stat status;
+    umask(077);
+    CHECK(chmod(".", 0755) == 0 && mkdir("acl", 0777) == 0 && !opens_as(33, "acl/new", O_CREAT));
+    CHECK(setxattr("acl", "system.posix_acl_access", acl, sizeof acl, 0) == 0);
+    CHECK(setxattr("acl", "system.posix_acl_default", acl, sizeof acl, 0) == 0);
+    CHECK(opens_as(33, "acl/new", O_CREAT) && !opens_as(35, "acl/other", O_CREAT));
+    CHECK(opens_as(35, "acl", O_RDONLY) && !opens_as(34, "acl", O_RDONLY));
+
+    close(create("acl/file", ""));
+    CHECK(stat("acl/file", &status) == 0 && (status.st_mode & 0777) == 0664);
+    CHECK(opens_as(33, "acl/file", O_RDWR) && !opens_as(35, "acl/file", O_RDWR));
+    CHECK(chmod("acl/file", 0640) == 0 && !opens_as(33, "acl/file", O_RDWR) && opens_as(33, "acl/file", O_RDONLY));
+    CHECK(removexattr("acl/file", "system.posix_acl_access") == 0 && !opens_as(33, "acl/file", O_RDONLY));
+
+    /* An owner who is not in the file's group loses the set-group-ID bit. */
+    CHECK(chown("acl/new", 33, 77) == 0 && chmod("acl/new", 02770) == 0 && seteuid(33) == 0);
+    CHECK(setxattr("acl/new", "system.posix_acl_access", acl, sizeof acl, 0) == 0 && seteuid(0) == 0);
+    CHECK(stat("acl/new", &status) == 0 && (status.st_mode & 07777) == 0775);
+}
+
 static void ignore(int signal) {
     (void) signal;
 }
@@ -185,6 +215,7 @@ int main(int argc, char **argv) {
         mappings();
         names();
         identities();
+        acls();
         locks();
         printf("%d failures\n", failures);
         return failures;

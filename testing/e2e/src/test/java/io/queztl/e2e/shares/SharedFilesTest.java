@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -29,8 +30,30 @@ class SharedFilesTest extends OwnFoldersFixture {
 
     private static final List<String> OPERATIONS =
             List.of(
-                    "cd mkdir mkdir rmdir list move rename link unlink unlink write append chmod label read read keep read-kept write-kept"
+                    "cd mkdir mkdir rmdir list move rename link unlink unlink write append chmod label read read keep read-kept write-kept pages pages pages umask"
                             .split(" "));
+
+    private static final List<String> WAYS = List.of("sendfile", "splice", "copy", "map");
+
+    /**
+     * The host neither sees nor inherits ACLs, so only VMs do this, and default ACLs stay in /c.
+     */
+    private static final List<String> ACL_OPERATIONS =
+            List.of(
+                    "mkdir /c",
+                    "mkdir /c/d",
+                    "rmdir /c/d",
+                    "set-default /c",
+                    "set-default /c/d",
+                    "write /c/f",
+                    "unlink /c/f",
+                    "chmod /c/f",
+                    "acls /c/d",
+                    "acls /c/f",
+                    "set-acl /f",
+                    "set-acl f",
+                    "acls /f",
+                    "acls f");
 
     private final List<Process> started = new ArrayList<>();
     private Path tools = Path.of("");
@@ -98,7 +121,12 @@ class SharedFilesTest extends OwnFoldersFixture {
         return String.valueOf(process.inputReader().readLine());
     }
 
-    private static String randomOperation(Random random) {
+    private static String randomOperation(Random random, boolean inVm) {
+        if (inVm && random.nextInt(3) == 0) {
+            return ACL_OPERATIONS.get(random.nextInt(ACL_OPERATIONS.size()))
+                    + " "
+                    + random.nextInt(10_000);
+        }
         Supplier<String> directory =
                 () ->
                         "/"
@@ -113,6 +141,7 @@ class SharedFilesTest extends OwnFoldersFixture {
         String what = OPERATIONS.get(random.nextInt(OPERATIONS.size()));
         return switch (what) {
             case "cd", "mkdir", "rmdir", "list" -> what + " " + directory.get() + " -";
+            case "pages" -> "pages " + WAYS.get(random.nextInt(WAYS.size())) + " -";
             case "move" -> "rename " + directory.get() + " " + directory.get();
             case "rename", "link" -> what + " " + file.get() + " " + file.get();
             default -> what + " " + file.get() + " " + random.nextInt(10_000);
@@ -134,10 +163,19 @@ class SharedFilesTest extends OwnFoldersFixture {
         }
         awaitLine(shared.get(1), "ready");
         awaitLine(shared.get(2), "ready");
+        // Random steps seldom have one process write the file that another keeps.
+        answer(shared.get(0), "write /kept -");
+        answer(shared.get(1), "keep /kept -");
+        for (String way : WAYS) {
+            answer(shared.get(WAYS.indexOf(way) % 2 * 2), "write /kept " + way);
+            assertThat(answer(shared.get(1), "pages " + way + " -")).endsWith(" " + way);
+        }
+        answer(oracles.get(0), "write /kept " + WAYS.getLast());
+        answer(oracles.get(1), "keep /kept -");
         Random random = new Random(Seeds.seed("SharedFilesTest.random"));
         for (int step = 0; step < Integer.getInteger("queztl.test.steps", 1500); step++) {
             int who = random.nextInt(3);
-            String line = randomOperation(random);
+            String line = randomOperation(random, who > 0);
             assertThat(answer(shared.get(who), line))
                     .as("step %d by process %d: %s", step, who, line)
                     .isEqualTo(answer(oracles.get(who), line));
@@ -161,6 +199,10 @@ class SharedFilesTest extends OwnFoldersFixture {
             Files.createFile(Files.createDirectories(data.resolve(i + "/d")).resolve("f"));
             options.addAll(List.of("-v", "%s/%d:/%2$d".formatted(data, i)));
         }
+        Path single = Files.writeString(folder.resolve("single"), "1\n");
+        own.done("volume", "create", "volume");
+        options.addAll(List.of("-v", single + ":/single:ro", "-v", "volume:/volume"));
+        options.addAll(List.of("-v", "volume:/volume-again"));
         Process vm = start(own.builder(guest("echo ready; sh", options.toArray(String[]::new))));
         Process host = host("sh");
         awaitLine(vm, "ready");
@@ -174,6 +216,14 @@ class SharedFilesTest extends OwnFoldersFixture {
         }
         String byOtherMount = "sleep 2; [ -e new ]; : >/data/0/new; [ -e new ]; echo $?";
         assertThat(answer(vm, warm.formatted(0) + byOtherMount)).isEqualTo("0");
+
+        // Busybox's cat uses sendfile.
+        assertThat(answer(vm, "exec 3</single; cat <&3")).isEqualTo("1");
+        Files.writeString(single, "2\n", StandardOpenOption.APPEND);
+        assertThat(answer(vm, "echo $(cat <&3)")).isEqualTo("2");
+        assertThat(answer(vm, "echo 1 >/volume/f; exec 3</volume/f; cat <&3")).isEqualTo("1");
+        String announced = "echo 2 >>/volume-again/f; : >/volume-again/done; [ -e /volume/done ]";
+        assertThat(answer(vm, announced + "; echo $(cat <&3)")).isEqualTo("2");
     }
 
     @Test
