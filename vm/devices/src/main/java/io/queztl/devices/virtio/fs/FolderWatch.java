@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import java.util.function.ObjIntConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -203,8 +204,9 @@ final class FolderWatch implements AutoCloseable {
     void await(int millis) throws InterruptedException {
         Inotify awaited;
         synchronized (this) {
-            if (inotify == null) {
-                wait(millis);
+            long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(millis);
+            while (inotify == null && deadline - System.nanoTime() > 0) {
+                TimeUnit.NANOSECONDS.timedWait(this, deadline - System.nanoTime());
             }
             awaited = ownChanges ? null : inotify;
             ownChanges = false;
