@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ServiceLoader;
 import org.junit.jupiter.api.Test;
 import org.testcontainers.dockerclient.DockerClientProviderStrategy;
-import org.testcontainers.dockerclient.UnixSocketClientProviderStrategy;
 import org.testcontainers.utility.TestcontainersConfiguration;
 
 class QueztlStrategyTest {
@@ -13,7 +12,7 @@ class QueztlStrategyTest {
     @Test
     void storedStrategy_isNotTriedFirst() {
         TestcontainersConfiguration settings = TestcontainersConfiguration.getInstance();
-        String docker = UnixSocketClientProviderStrategy.class.getName();
+        String docker = "org.testcontainers.dockerclient.UnixSocketClientProviderStrategy";
         settings.getUserProperties().setProperty("docker.client.strategy", docker);
         assertThat(settings.getDockerClientStrategyClassName()).isEqualTo(docker);
 

@@ -3,7 +3,6 @@ package io.queztl.runner;
 import io.queztl.api.control.ControlServer;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.HealthCheck;
-import io.queztl.api.spec.ProcessSettings;
 import io.queztl.api.spec.RelaySettings;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
@@ -180,7 +179,7 @@ final class GuestRun {
                 HealthProbes probes =
                         HealthProbes.start(
                                 health,
-                                ProcessSettings.of(spec.guest()),
+                                spec.guest(),
                                 context.lock(),
                                 vm,
                                 lastingAgent,

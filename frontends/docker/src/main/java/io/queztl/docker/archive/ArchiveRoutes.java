@@ -7,6 +7,7 @@ import io.queztl.base.process.InputSource;
 import io.queztl.base.process.ShellText;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
+import io.queztl.docker.container.MountPoint;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
@@ -355,6 +356,9 @@ public final class ArchiveRoutes {
         String path = path(exchange);
         try (InputStream tar = AnyCompression.open(exchange.body())) {
             if (!container.vm().running()) {
+                if (!mayBeFolder(container, path)) {
+                    throw noFolder(container, path);
+                }
                 PendingFiles.add(container.vm(), path, tar);
             } else {
                 String quoted = ShellText.quoted(path);
@@ -366,10 +370,7 @@ public final class ArchiveRoutes {
                                 InputSource.of(tar),
                                 OutputStream.nullOutputStream());
                 if (status == 44) {
-                    throw new DockerException(
-                            DockerException.NOT_FOUND,
-                            "Could not find the file %s in container %s"
-                                    .formatted(path, container.id()));
+                    throw noFolder(container, path);
                 }
                 if (status != 0) {
                     throw new DockerException(
@@ -381,5 +382,35 @@ public final class ArchiveRoutes {
         }
         containers.audit().done("vm.cp", container.vm().title() + " to " + path);
         exchange.empty(200);
+    }
+
+    /** Whether a stopped container has a folder, or gets it at its start. */
+    private static boolean mayBeFolder(Container container, String path)
+            throws DockerException, IOException {
+        String folder = MountPoint.clean(path).replaceFirst("/?$", "/");
+        List<String> made = new ArrayList<>(container.host().object("Tmpfs").names());
+        container.mounts().forEach(point -> made.add(point.target()));
+        if (folder.equals("/")
+                || !RootDisk.hasDisk(container.vm().folder())
+                || (MountPoint.clean(container.config().text("WorkingDir")) + "/")
+                        .startsWith(folder)
+                || made.stream()
+                        .map(each -> each + "/")
+                        .anyMatch(each -> each.startsWith(folder) || folder.startsWith(each))) {
+            return true;
+        }
+        if (new PendingArchives(container.vm()).find(path) instanceof FileNode copied) {
+            return copied.kind() != FileNode.Kind.FILE;
+        }
+        try (DiskFolder disk = DiskFolder.open(RootDisk.existing(container.vm().folder()))) {
+            return disk.isFolder(path);
+        }
+    }
+
+    /** Fails with status 404 if there is nothing at the path. */
+    private DockerException noFolder(Container container, String path)
+            throws DockerException, IOException {
+        String _ = stat(container, path);
+        return DockerException.invalid("extraction point is not a directory: " + path);
     }
 }

@@ -276,6 +276,10 @@ public final class ContainerRoutes {
             throws DockerException, IOException, InterruptedException {
         Container container = containers.get(exchange);
         String name = exchange.query("name").replaceFirst("^/", "");
+        if (name.equals(container.vm().title())) {
+            throw DockerException.invalid(
+                    "Renaming a container with the same name as its current name");
+        }
         containers.requireFree(name);
         node.update(container.id(), VmUpdate.NONE.withName(name));
         containers.audit().done("vm.rename", container.vm().title() + " " + name);

@@ -238,10 +238,14 @@ public final class ExecRoutes {
             size = exec.size;
         }
         List<String> variables = new ArrayList<>(request.textOrTexts("Env"));
-        if (containers.find(exec.container.id()) instanceof Container here
-                && here.changedHostName() instanceof String name
-                && variables.stream().noneMatch(each -> each.startsWith("HOSTNAME="))) {
-            variables.add("HOSTNAME=" + name);
+        if (containers.find(exec.container.id()) instanceof Container here) {
+            if (here.changedHostName() instanceof String name) {
+                addIfAbsent(variables, "HOSTNAME=" + name);
+            }
+            // Otherwise the runner would set that of the user.
+            here.config().textOrTexts("Env").stream()
+                    .filter(each -> each.startsWith("HOME="))
+                    .forEach(home -> addIfAbsent(variables, home));
         }
         return new Operation.Exec(
                 request.textOrTexts("Cmd"),
@@ -255,6 +259,13 @@ public final class ExecRoutes {
                 detached,
                 request.flag("Privileged"),
                 !request.flag("AttachStdin"));
+    }
+
+    private static void addIfAbsent(List<String> variables, String variable) {
+        String prefix = variable.substring(0, variable.indexOf('=') + 1);
+        if (variables.stream().noneMatch(each -> each.startsWith(prefix))) {
+            variables.add(variable);
+        }
     }
 
     private static OutputStream stream(HttpConnection connection, boolean raw, int kind) {

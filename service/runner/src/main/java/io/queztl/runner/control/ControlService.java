@@ -61,7 +61,12 @@ public final class ControlService implements ControlServer.Handler {
     public void serve(Operation<?> operation, ControlConnection connection)
             throws ControlException, IOException, InterruptedException {
         if (operation instanceof Operation.Exec exec) {
-            ExecService.serve(vm.agent(exec.script() != null), vm.settings(), exec, connection);
+            ExecService.serve(
+                    vm.agent(exec.script() != null),
+                    vm.settings(),
+                    vm.workingFolder(),
+                    exec,
+                    connection);
         } else if (operation instanceof Operation.ResumeExec position) {
             ExecService.resume(vm.agent(), position, connection);
         } else if (operation instanceof Operation.Attach) {

@@ -32,15 +32,17 @@ public final class ExecService {
     /**
      * Runs the program of a request. A script, which Queztl uses to copy files, runs as root.
      *
+     * @param folder where the program starts unless the request says; empty for the agent's folder
      * @throws ControlException before the request is answered, if the agent does not respond
      */
     public static void serve(
             GuestAgent agent,
             ProcessSettings settings,
+            String folder,
             Operation.Exec exec,
             ControlConnection connection)
             throws ControlException, IOException, InterruptedException {
-        GuestProgram program = program(exec, settings);
+        GuestProgram program = program(exec, settings, folder);
         agent.await(Operation.AGENT_SECONDS, Operation.AGENT_MOST_SECONDS);
         if (exec.user() != null) {
             program = GuestUser.runAs(program, exec.user(), agent);
@@ -132,8 +134,8 @@ public final class ExecService {
         return missed;
     }
 
-    private static GuestProgram program(Operation.Exec exec, ProcessSettings settings)
-            throws ControlException {
+    private static GuestProgram program(
+            Operation.Exec exec, ProcessSettings settings, String folder) throws ControlException {
         if (exec.script() != null) {
             return GuestProgram.script(exec.script());
         }
@@ -145,7 +147,7 @@ public final class ExecService {
         return new GuestProgram(
                         exec.words(),
                         exec.variables(),
-                        exec.folder() == null ? "" : exec.folder(),
+                        exec.folder() == null ? folder : exec.folder(),
                         "",
                         rows == null || columns == null
                                 ? null

@@ -1,6 +1,7 @@
 package io.queztl.runner.control;
 
 import io.queztl.api.control.ControlException;
+import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.HealthCheck;
 import io.queztl.api.spec.ProcessSettings;
 import io.queztl.linux.ProcessTree;
@@ -62,6 +63,7 @@ public final class HealthProbes implements AutoCloseable {
     private final Clock clock;
     private final GuestAgent agent;
     private final ProcessSettings settings;
+    private final String folder;
     private final Thread thread;
 
     /** A saved container has started already, so its first check does not wait for the interval. */
@@ -74,13 +76,14 @@ public final class HealthProbes implements AutoCloseable {
 
     private HealthProbes(
             HealthCheck check,
-            ProcessSettings settings,
+            Guest guest,
             @Nullable VmLock lock,
             VirtualMachine machine,
             GuestAgent agent,
             Future<Void> handedOff) {
         this.check = check;
-        this.settings = settings;
+        settings = ProcessSettings.of(guest);
+        folder = RunningVm.workingFolder(guest);
         this.lock = lock;
         this.machine = machine;
         this.agent = agent;
@@ -109,7 +112,7 @@ public final class HealthProbes implements AutoCloseable {
      */
     public static @Nullable HealthProbes start(
             @Nullable HealthCheck check,
-            ProcessSettings settings,
+            Guest guest,
             @Nullable VmLock lock,
             VirtualMachine machine,
             @Nullable GuestAgent agent,
@@ -117,7 +120,7 @@ public final class HealthProbes implements AutoCloseable {
         if (check == null || agent == null) {
             return null;
         }
-        HealthProbes probes = new HealthProbes(check, settings, lock, machine, agent, handedOff);
+        HealthProbes probes = new HealthProbes(check, guest, lock, machine, agent, handedOff);
         probes.thread.start();
         return probes;
     }
@@ -267,7 +270,7 @@ public final class HealthProbes implements AutoCloseable {
         if (known == null) {
             known =
                     new GuestProgram(
-                            check.words(), List.of(), "", "", null, false, settings.encoded());
+                            check.words(), List.of(), folder, "", null, false, settings.encoded());
             if (!check.user().isEmpty()) {
                 known = GuestUser.runAs(known, check.user(), agent);
             }

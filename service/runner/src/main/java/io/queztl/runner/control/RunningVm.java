@@ -98,6 +98,9 @@ public final class RunningVm {
                 agent != null && isContainer(spec) && spec.inspection().gdb() == null
                         ? agent.freezer()
                         : null;
+        if (isContainer(spec) && spec.timeScale() == null) {
+            machine.countHolds();
+        }
         if (freezer != null) {
             machine.onSave(new FrozenWhileSaved(freezer));
         }
@@ -107,6 +110,18 @@ public final class RunningVm {
     public static boolean isContainer(VmSpec spec) {
         Guest origin = spec.guest() instanceof Guest.Saved saved ? saved.origin() : spec.guest();
         return origin instanceof Guest.Image image && !image.init();
+    }
+
+    /**
+     * The working directory that the user has given a container; empty for the image's. A cached
+     * guest knows only that one.
+     */
+    public static String workingFolder(Guest guest) {
+        Guest origin = guest instanceof Guest.Saved saved ? saved.origin() : guest;
+        return origin instanceof Guest.Image image
+                        && image.changes().workingFolder() instanceof String folder
+                ? folder
+                : "";
     }
 
     /** Keeps the programs of a restored container from running before its date is set. */
@@ -198,6 +213,11 @@ public final class RunningVm {
 
     InitChannel init() {
         return init;
+    }
+
+    /** Where programs of {@code exec} start; empty for the agent's folder. */
+    String workingFolder() {
+        return workingFolder(guest);
     }
 
     /** The settings that programs of {@code exec} start with. */

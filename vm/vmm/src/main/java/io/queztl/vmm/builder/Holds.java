@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,6 +20,9 @@ import org.jspecify.annotations.Nullable;
  * thread may call only {@link #release}.
  */
 final class Holds {
+    /** Linux would report a longer step of its clock as a lockup. */
+    static final long MAX_STEP_NANOS = 10_000_000_000L;
+
     private final List<VcpuThread> all;
     private final VmClock clock;
     private final TimerThread timers;
@@ -26,6 +30,12 @@ final class Holds {
 
     // guarded by this
     private final Set<Object> holders = new HashSet<>();
+
+    /** The holders whose time counts on the clock afterwards. */
+    private Predicate<Object> counted = _ -> false;
+
+    /** When the clock stopped, by {@link System#nanoTime}; null unless that time is to count. */
+    private @Nullable Long stopped;
 
     /** The vCPUs that resume with the VM: all of them, except while a debugger steps one. */
     private List<VcpuThread> chosen;
@@ -52,6 +62,11 @@ final class Holds {
         if (gpu != null) {
             gpu.hold(this);
         }
+    }
+
+    /** Lets the clock make up for the time during which only such holders have held the VM. */
+    synchronized void count(Predicate<Object> some) {
+        counted = some;
     }
 
     /** Adds a holder to a VM that is already paused. */
@@ -86,8 +101,12 @@ final class Holds {
             throw new IllegalStateException(e);
         }
         synchronized (this) {
-            if (!holders.isEmpty()) {
+            if (!holders.isEmpty() && !clock.paused()) {
                 clock.pause();
+                stopped = System.nanoTime();
+            }
+            if (!counted.test(holder)) {
+                stopped = null;
             }
         }
         timers.settle();
@@ -111,6 +130,10 @@ final class Holds {
         }
         Arrays.asList(some).forEach(holders::remove);
         if (holders.isEmpty()) {
+            if (stopped instanceof Long since && System.nanoTime() - since < MAX_STEP_NANOS) {
+                clock.advanceTo(clock.nanos() + System.nanoTime() - since);
+            }
+            stopped = null;
             clock.resume();
             if (gpu != null) {
                 gpu.release(this);

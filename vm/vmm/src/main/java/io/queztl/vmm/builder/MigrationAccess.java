@@ -23,9 +23,6 @@ import org.jspecify.annotations.Nullable;
  * #allowClose}.
  */
 public final class MigrationAccess {
-    /** Linux would report a longer step as a lockup; and the two hosts' dates may differ. */
-    private static final long MAX_DOWNTIME_NANOS = 10_000_000_000L;
-
     private volatile @Nullable Long dateOffset;
 
     private final VirtualMachine machine;
@@ -255,7 +252,7 @@ public final class MigrationAccess {
     private void release(boolean paused) {
         if (!paused && dateOffset instanceof Long offset) {
             long due = board.clock.wallNanos() - offset;
-            if (due - board.clock.nanos() < MAX_DOWNTIME_NANOS) {
+            if (due - board.clock.nanos() < Holds.MAX_STEP_NANOS) {
                 board.clock.advanceTo(due);
             }
         }

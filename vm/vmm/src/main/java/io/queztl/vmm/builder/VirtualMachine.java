@@ -341,6 +341,11 @@ public final class VirtualMachine implements AutoCloseable {
         return hold;
     }
 
+    /** Has the clock make up for each short {@link Hold}, so that the guest's date stays right. */
+    public void countHolds() {
+        holds.count(Hold.class::isInstance);
+    }
+
     /** Keeps a VM paused; see {@link VirtualMachine#hold}. */
     public final class Hold implements AutoCloseable {
         private long since;
