@@ -63,7 +63,8 @@ final class Archive {
     }
 
     /** Records the entries of an archive whose names match, with their metadata and content. */
-    static void list(InputStream archive, String names, Observation seen) throws IOException {
+    static void list(InputStream archive, String names, boolean owners, Observation seen)
+            throws IOException {
         Map<String, String> entries = new TreeMap<>();
         TarArchiveInputStream in = new TarArchiveInputStream(archive);
         for (TarArchiveEntry entry = in.getNextEntry(); entry != null; entry = in.getNextEntry()) {
@@ -72,11 +73,14 @@ final class Archive {
                 // As in an unpacked archive, a later entry replaces an earlier one.
                 entries.put(
                         name,
-                        "%o %d:%d %s%s"
+                        "%o %s %s%s"
                                 .formatted(
                                         entry.getMode() & 07777,
-                                        entry.getLongUserId(),
-                                        entry.getLongGroupId(),
+                                        owners
+                                                ? entry.getLongUserId()
+                                                        + ":"
+                                                        + entry.getLongGroupId()
+                                                : "-",
                                         entry.getLinkName(),
                                         new String(in.readNBytes(100), UTF_8).strip()));
             }

@@ -11,8 +11,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -103,7 +101,7 @@ final class Comparison implements AutoCloseable {
             throws Exception {
         List<Future<Observation>> own = steps.stream().map(step -> begin(step, queztl)).toList();
         List<Future<Observation>> other = steps.stream().map(step -> begin(step, podman)).toList();
-        Instant begun = Instant.now();
+
         boolean agree = true;
         for (int i = 0; i < steps.size(); i++) {
             Step step = steps.get(i);
@@ -116,20 +114,14 @@ final class Comparison implements AutoCloseable {
                     "%s%s: %s %s"
                             .formatted(i == 0 ? "" : "& ", title, step.subject(), step.detail()));
             Observation seen = own.get(i).get();
-            long t1 = Duration.between(begun, Instant.now()).toMillis();
+
             Observation expected = other.get(i).get();
-            result.steps.add(
-                    "TIME "
-                            + t1
-                            + " "
-                            + Duration.between(begun, Instant.now()).toMillis()
-                            + " "
-                            + title);
             for (String difference : seen.differencesFrom(expected)) {
                 note(title + ": " + difference, seen.message() + " " + expected.message(), result);
             }
             agree &=
-                    seen.succeeded() == expected.succeeded()
+                    !expected.isIgnored()
+                            && seen.succeeded() == expected.succeeded()
                             && seen.get("state").equals(expected.get("state"));
         }
         schema.takeErrors().forEach(error -> note("schema: " + error, "", result));

@@ -31,7 +31,7 @@ final class Engine {
      * Creates the client.
      *
      * @param bound the folder of the host that this engine's containers bind
-     * @param schema receives each response, or null
+     * @param schema receives each response; null for the oracle
      */
     Engine(Path socket, Path bound, @Nullable SchemaCheck schema) {
         this.socket = socket;
@@ -41,6 +41,10 @@ final class Engine {
 
     Path bound() {
         return bound;
+    }
+
+    boolean isOracle() {
+        return schema == null;
     }
 
     /** Sends a request without a body. */

@@ -111,7 +111,8 @@ record FileSteps(Random random, Names names, String name) {
                 (engine, seen) -> {
                     Reply reply = engine.ask("GET /containers/{id}/archive?path=" + path, name);
                     if (seen.status(reply)) {
-                        Archive.list(reply.body(), ".*", seen);
+                        // Podman gives all files to the container's user.
+                        Archive.list(reply.body(), ".*", false, seen);
                         seen.members(
                                 Reply.JSON.readTree(
                                         Base64.getDecoder()
@@ -133,7 +134,7 @@ record FileSteps(Random random, Names names, String name) {
                 (engine, seen) -> {
                     Reply reply = engine.ask("GET /containers/{id}/export", name);
                     if (seen.status(reply)) {
-                        Archive.list(reply.body(), COMPARED, seen);
+                        Archive.list(reply.body(), COMPARED, true, seen);
                     }
                 });
     }
@@ -146,6 +147,11 @@ record FileSteps(Random random, Names names, String name) {
                 (engine, seen) -> {
                     Reply reply = engine.ask("GET /containers/{id}/changes", name);
                     if (seen.status(reply)) {
+                        // Podman compares with no image at all once another is made from the
+                        // container's.
+                        if (engine.isOracle() && reply.text().contains("/www/index.html")) {
+                            seen.ignoreAll();
+                        }
                         for (JsonNode change : reply.json()) {
                             if (change.path("Path").asString("").matches(COMPARED)) {
                                 seen.put(

@@ -107,7 +107,7 @@ record InsideSteps(Random random, String name) {
                 echo "CPU quota=$quota"
                 echo "CPUs ($quota)=$(nproc)"
                 echo "tasks=$(cat pids.max pids/pids.max 2>/dev/null)"
-                echo "open files=$(ulimit -Sn) $(ulimit -Hn)"
+                echo "open files=$(awk '/open files/ { print $4, $5 }' /proc/1/limits)"
                 echo "stack=$(ulimit -Ss)"
                 echo "shm=$(df -k /dev/shm | awk 'END { print $2 }')"
                 echo "keepalive=$(cat /proc/sys/net/ipv4/tcp_keepalive_time)"
@@ -124,7 +124,7 @@ record InsideSteps(Random random, String name) {
                     echo "owner of $each=$(stat -c '%a %u:%g' $each)"
                     echo "writing in $each=$( (: >$each/probe && rm $each/probe && echo works) 2>&1 | sed 's/.*: //')"
                 done
-                [ ! -d /scratch ] || echo "tmpfs=$(df -k /scratch | awk 'END { print $2 }')" \\
+                ! grep -q ' /scratch ' /proc/mounts || echo "tmpfs=$(df -k /scratch | awk 'END { print $2 }')" \\
                     $(grep ' /scratch ' /proc/mounts | grep -oE 'nosuid|nodev|noexec')
                 """);
     }
@@ -167,16 +167,18 @@ record InsideSteps(Random random, String name) {
                             continue;
                         }
                         int port = ContainerOptions.PORT;
-                        fetch(engine, seen, "by name", other + ":" + port);
+                        lookUp(engine, seen, other, endpoint);
                         fetch(
                                 engine,
                                 seen,
                                 "by address in " + network,
                                 endpoint.path("IPAddress").asString("") + ":" + port);
                         if (endpoint.path("Aliases").toString().contains("alias-" + other)) {
-                            fetch(engine, seen, "by alias", "alias-" + other + ":" + port);
+                            lookUp(engine, seen, "alias-" + other, endpoint);
                         }
-                        if (publishedPort(peer) > 0
+                        // Podman does not lead a container to its own port.
+                        if (!other.equals(name)
+                                && publishedPort(peer) > 0
                                 && own.size() == 1
                                 && peer.at("/NetworkSettings/Networks").size() == 1) {
                             fetch(
@@ -189,6 +191,15 @@ record InsideSteps(Random random, String name) {
                         }
                     }
                 });
+    }
+
+    /** The C library would also ask for an IPv6 address, for which podman waits for the outside. */
+    private void lookUp(Engine engine, Observation seen, String peer, JsonNode endpoint)
+            throws IOException {
+        String answer = engine.shell(name, "nslookup -type=a %s.".formatted(peer)).out();
+        seen.put(
+                "address of " + peer,
+                answer.contains("Address: " + endpoint.path("IPAddress").asString("") + "\n"));
     }
 
     private void fetch(Engine engine, Observation seen, String way, String address)
@@ -222,9 +233,12 @@ record InsideSteps(Random random, String name) {
                     String[] second = engine.shell(name, read).out().strip().split(" ", -1);
                     long date = Long.parseLong(second[1]);
                     seen.put(
-                            "the date is right",
-                            date >= before
-                                    && date <= Instant.now().plusMillis(100).getEpochSecond());
+                            "date",
+                            date < before
+                                    ? "behind"
+                                    : date > Instant.now().plusMillis(100).getEpochSecond()
+                                            ? "ahead"
+                                            : "right");
                     seen.put(
                             "the pause has counted",
                             Long.parseLong(second[0]) - Long.parseLong(first[0])

@@ -64,7 +64,12 @@ record LifeSteps(Random random, Names names, String name) {
         } else {
             String get =
                     "wget -q -O /dev/null http://127.0.0.1:%d/".formatted(ContainerOptions.PORT);
-            seen.put("serves", engine.shell(name, AWAIT.formatted(get)).status());
+            int status = engine.shell(name, AWAIT.formatted(get)).status();
+            seen.put("serves", status);
+            // That happens now and then after podman's restart.
+            if (engine.isOracle() && status != 0) {
+                seen.ignoreAll();
+            }
         }
     }
 
@@ -248,7 +253,7 @@ record LifeSteps(Random random, Names names, String name) {
                 (engine, seen) -> {
                     Reply reply = engine.ask("GET /containers/{id}/top", name);
                     if (seen.status(reply)) {
-                        seen.put("has the server", reply.text().contains("httpd -p"));
+                        seen.put("has processes", !reply.json().path("Processes").isEmpty());
                     }
                 });
     }

@@ -9,7 +9,9 @@ import java.util.Random;
  * @param repository begins the name of each image; Queztl's image store is shared with other tests
  */
 record Names(String repository) {
-    static final List<String> CONTAINERS = List.of("c0", "c1", "c2");
+    /** None can be taken for the beginning of an id. */
+    static final List<String> CONTAINERS = List.of("s0", "s1", "s2");
+
     static final List<String> VOLUMES = List.of("v0", "v1");
     static final List<String> NETWORKS = List.of("n0", "n1");
 

@@ -6,7 +6,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
-import java.util.TreeSet;
 import tools.jackson.databind.JsonNode;
 
 /** The steps on volumes, networks and images, and the lists. None runs beside another step. */
@@ -151,9 +150,12 @@ record ObjectSteps(Random random, Names names) {
                     "/Internal",
                     "/EnableIPv6",
                     "/Labels");
-            seen.put(
-                    "members",
-                    new TreeSet<>(reply.json().path("Containers").findValuesAsString("Name")));
+            for (String member : reply.json().path("Containers").findValuesAsString("Name")) {
+                // Podman also lists those that are not running.
+                if (engine.state(member).matches("running|paused")) {
+                    seen.put("member " + member, "listed");
+                }
+            }
             String subnet = reply.json().at("/IPAM/Config/0/Subnet").asString("");
             seen.put("subnet", subnet.startsWith("10.12") ? subnet : "any");
         }
@@ -250,7 +252,7 @@ record ObjectSteps(Random random, Names names) {
                                 "all=1&" + Engine.filter("label", "group=g1"),
                                 "all=1&" + Engine.filter("status", "exited"),
                                 "all=1&" + Engine.filter("status", "paused"),
-                                "all=1&" + Engine.filter("name", "c[01]"),
+                                "all=1&" + Engine.filter("name", "s[01]"),
                                 "all=1&" + Engine.filter("volume", "v0"),
                                 "all=1&" + Engine.filter("exited", "3"),
                                 "limit=1"));

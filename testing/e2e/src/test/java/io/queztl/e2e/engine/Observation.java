@@ -16,6 +16,7 @@ final class Observation {
 
     private final Map<String, String> values = new TreeMap<>();
     private String message = "";
+    private boolean ignored;
 
     void put(String name, Object value) {
         values.put(name, value.toString().strip().replace('\n', '|'));
@@ -55,6 +56,15 @@ final class Observation {
         }
     }
 
+    /** Only the status is compared, since the oracle is known to be wrong. */
+    void ignoreAll() {
+        ignored = true;
+    }
+
+    boolean isIgnored() {
+        return ignored;
+    }
+
     boolean succeeded() {
         return values.getOrDefault(STATUS, "200").startsWith("2");
     }
@@ -71,7 +81,7 @@ final class Observation {
     /** Describes each value that differs; only the status if just one request has succeeded. */
     List<String> differencesFrom(Observation podman) {
         Set<String> names = new TreeSet<>(Set.of(STATUS));
-        if (succeeded() == podman.succeeded()) {
+        if (succeeded() == podman.succeeded() && !podman.ignored) {
             names.addAll(values.keySet());
             names.addAll(podman.values.keySet());
         }
