@@ -201,8 +201,7 @@ public final class BackupWriter implements Closeable {
             throw new DamagedBackupException("an earlier backup was deleted meanwhile");
         }
         if (!repository.doubtful.isEmpty()) {
-            repository.storage.delete(
-                    repository.doubtful.stream().map(each -> each + Repository.MANIFEST).toList());
+            new Pruner(repository, _ -> {}).withdraw(repository.doubtful);
             repository.doubtful.clear();
         }
         return manifest.info(name, null, false);

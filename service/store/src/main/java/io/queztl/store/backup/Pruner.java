@@ -170,6 +170,11 @@ public final class Pruner {
         return deleted;
     }
 
+    /** Deletes the manifests of superseded attempts, unless they are protected or being read. */
+    void withdraw(Set<String> names) throws IOException {
+        List<String> _ = deleteManifests(names.iterator(), new HashSet<>());
+    }
+
     /** Deletes the next few manifests, adds their packs to a set, and lists the place again. */
     private List<String> deleteManifests(Iterator<String> names, Set<String> released)
             throws IOException {

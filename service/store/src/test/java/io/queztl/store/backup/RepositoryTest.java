@@ -473,8 +473,10 @@ class RepositoryTest {
         assertRestores(newer);
     }
 
-    @Test
-    void backupThatARetentionHasMadeRoomFor_staysUntilItHasASuccessor() throws IOException {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void backupThatARetentionHasMadeRoomFor_staysUntilItHasASuccessor(boolean protect)
+            throws IOException {
         backUp(open());
         Interceptor pruning =
                 (method, real) -> {
@@ -490,9 +492,13 @@ class RepositoryTest {
                         .hasMessageContaining("deleted meanwhile");
             }
             assertAllRestore();
+            List<String> staying = new ArrayList<>(protect ? names() : List.of());
+            try (Repository other = open()) {
+                other.protect(staying);
+            }
             try (BackupWriter writer = new BackupWriter(repository, "db", null, false)) {
-                String successor = commit(writer, store(writer)).name();
-                assertThat(names()).containsExactly(successor);
+                staying.add(commit(writer, store(writer)).name());
+                assertThat(names()).isEqualTo(staying);
             }
         }
         assertAllRestore();

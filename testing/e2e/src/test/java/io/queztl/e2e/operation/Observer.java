@@ -167,7 +167,8 @@ final class Observer {
         for (JsonNode entry : reply.body()) {
             String name = entry.path("name").asString();
             listed.add(name);
-            if (entry.has("taken")) {
+            // A writer withdraws an attempt whose packs were deleted meanwhile.
+            if (entry.has("taken") && (shelf.suspect || !entry.has("damaged"))) {
                 shelf.backups.computeIfAbsent(name, _ -> discovered(entry));
             }
             if (entry.has("damaged") && !shelf.suspect) {
