@@ -56,10 +56,14 @@ public abstract class ComposeFixture {
         compose("build");
     }
 
-    /** The archive is cached, since it takes minutes to make. */
+    /** Returns the archive of Debian that the projects' images are made from. */
     public static Path debian() throws Exception {
-        Path script = PROJECTS.resolve("images/debian.sh");
-        String name = "compose-%08x.tar".formatted(Files.readString(script).hashCode());
+        return archive("compose", PROJECTS.resolve("images/debian.sh"));
+    }
+
+    /** Returns what a script makes with mmdebstrap. It is cached, since that takes minutes. */
+    static Path archive(String title, Path script) throws Exception {
+        String name = "%s-%08x.tar".formatted(title, Files.readString(script).hashCode());
         Path archive = CacheFolder.of(new Home(System.getenv())).folder("suites").resolve(name);
         if (!Files.exists(archive)) {
             Prerequisites.require(

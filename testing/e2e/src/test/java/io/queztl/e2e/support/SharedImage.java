@@ -37,7 +37,8 @@ public final class SharedImage {
         return store().find(ImageReference.parse(name())) != null;
     }
 
-    private static ImageStore store() {
+    /** Returns the store that the tests' engines share. */
+    public static ImageStore store() {
         Home home = new Home(System.getenv());
         return new ImageStore(CacheFolder.of(home), home, _ -> {});
     }
