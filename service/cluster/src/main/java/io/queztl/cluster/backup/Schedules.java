@@ -30,6 +30,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Sets, removes and lists the schedules of a node and its cluster. Thread-safe. */
@@ -111,9 +112,15 @@ final class Schedules {
     private static String nameFor(ScheduleBook book, VmSelection selection, BackupPlace place) {
         List<String> existing = named(book, selection, place);
         String stem = selection.toString().replaceAll("[^\\w.]+", "-").replaceFirst("^-", "");
-        return existing.isEmpty()
-                ? "%.40s-%.8s".formatted(stem, Sha256.hex(selection + " " + place.key()))
-                : existing.getFirst();
+        if (!existing.isEmpty()) {
+            return existing.getFirst();
+        }
+        // A schedule keeps its name when its selection or place changes.
+        return Stream.iterate(Sha256.hex(selection + " " + place.key()), Sha256::hex)
+                .map(hash -> "%.40s-%.8s".formatted(stem, hash))
+                .filter(name -> !book.plans().containsKey(name))
+                .findFirst()
+                .orElseThrow();
     }
 
     private static List<String> named(

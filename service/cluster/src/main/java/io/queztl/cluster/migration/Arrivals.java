@@ -33,6 +33,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -180,14 +181,15 @@ final class Arrivals implements MigrationTarget {
                         });
         VolumeStore volumes = VolumeStore.of(cluster.home());
         List<String> disks = DiskVolumes.localNames(arrival.spec(), cluster.home());
+        Map<String, Instant> created =
+                Objects.requireNonNullElse(arrival.volumesCreated(), Map.of());
         arrival.volumes()
-                .forEach((name, labels) -> {
-                    if (disks.contains(name)) {
-                        volumes.createForDisk(name, labels);
-                    } else {
-                        volumes.create(name, labels);
-                    }
-                });
+                .forEach((name, labels) ->
+                        volumes.createEmpty(
+                                name,
+                                created.getOrDefault(name, Instant.now()),
+                                labels,
+                                disks.contains(name)));
         if (arrival.persistentDisk() instanceof String name) {
             DurableFiles.createFolders(Objects.requireNonNull(persistentFile(name).getParent()));
         }

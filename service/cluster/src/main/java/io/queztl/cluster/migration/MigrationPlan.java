@@ -40,6 +40,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.SimpleFileVisitor;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -428,8 +429,15 @@ final class MigrationPlan {
     }
 
     MigrationTarget.Arrival arrival(VmSpec supplied, Map<String, Content> sent) {
+        Map<String, Map<String, String>> labels = new TreeMap<>();
+        Map<String, Instant> created = new TreeMap<>();
+        shares.copied()
+                .forEach((name, volume) -> {
+                    labels.put(name, volume.labels());
+                    created.put(name, volume.created());
+                });
         return new MigrationTarget.Arrival(
-                vm.title(), supplied, metadata, sent, shares.copied(), persistentDisk);
+                vm.title(), supplied, metadata, sent, labels, persistentDisk, created);
     }
 
     /** Returns where the target has the files that are outside the folder here. */

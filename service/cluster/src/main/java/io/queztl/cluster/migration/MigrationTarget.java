@@ -10,6 +10,7 @@ import io.queztl.store.transfer.Content;
 import io.queztl.store.vm.VmMetadata;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -52,6 +53,7 @@ public interface MigrationTarget {
      *
      * @param contents files that the target has received, by their paths in the folder
      * @param volumes the labels of each volume that is copied
+     * @param volumesCreated backups identify a volume by this date; null from an earlier version
      */
     record Arrival(
             String name,
@@ -59,7 +61,8 @@ public interface MigrationTarget {
             VmMetadata metadata,
             Map<String, Content> contents,
             Map<String, Map<String, String>> volumes,
-            @Nullable String persistentDisk) {}
+            @Nullable String persistentDisk,
+            @Nullable Map<String, Instant> volumesCreated) {}
 
     /** Checks that the node can take a VM, and changes nothing. */
     Destination check(Offer offer) throws IOException, InterruptedException;

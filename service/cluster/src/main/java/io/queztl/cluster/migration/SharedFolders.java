@@ -21,7 +21,7 @@ import java.util.TreeMap;
  */
 final class SharedFolders {
     private final List<String> declared;
-    private final Map<String, Map<String, String>> copied = new TreeMap<>();
+    private final Map<String, VolumeInfo> copied = new TreeMap<>();
     private final List<String> volumes = new ArrayList<>();
     private final List<String> paths = new ArrayList<>();
 
@@ -77,7 +77,7 @@ final class SharedFolders {
                         "its volume '%1$s' is also used by %2$s; if the volume is the same storage on both nodes, add '--shared %1$s'."
                                 .formatted(name, String.join(", ", others)));
             }
-            copied.put(name, volume.labels());
+            copied.put(name, volume);
         }
     }
 
@@ -100,7 +100,7 @@ final class SharedFolders {
                     "its disk volume '%s' is also used by %s; delete one of the VMs."
                             .formatted(name, String.join(", ", others)));
         }
-        copied.put(name, volume.labels());
+        copied.put(name, volume);
     }
 
     private static List<String> otherUsers(LocalNode node, StoredVm vm, VolumeInfo volume) {
@@ -113,8 +113,8 @@ final class SharedFolders {
         return others;
     }
 
-    /** Returns the labels of each volume that is copied. */
-    Map<String, Map<String, String>> copied() {
+    /** Returns the volumes that are copied, by name. */
+    Map<String, VolumeInfo> copied() {
         return copied;
     }
 

@@ -24,6 +24,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -178,8 +179,13 @@ final class VolumeDirectory implements ClusterPart {
         index = state.index();
         asked = System.nanoTime();
         Set<String> twice = new TreeSet<>();
-        boolean migrating = state.vms().values().stream().anyMatch(vm -> vm.migration() != null);
-        for (VolumeInfo other : all()) {
+        List<VolumeInfo> others = all();
+        // One may have begun while the other nodes were asked.
+        boolean migrating =
+                Stream.of(state, cluster.store().current())
+                        .flatMap(each -> each.vms().values().stream())
+                        .anyMatch(vm -> vm.migration() != null);
+        for (VolumeInfo other : others) {
             if (!migrating && cluster.local().volumes().find(other.name()) != null) {
                 twice.add(
                         "node '%s' has another volume '%s' than this node; rename one with 'queztl volume rename'."

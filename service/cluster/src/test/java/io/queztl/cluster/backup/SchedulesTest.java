@@ -75,6 +75,19 @@ class SchedulesTest extends BackupsFixture {
     }
 
     @Test
+    void scheduleOfARenamedVm_staysWhenAnotherVmGetsItsFirstName() throws Exception {
+        define("db", Map.of());
+        schedule(DB, place, HOUR, 2);
+        node.store().rename(node.store().get("db"), "ledger");
+        schedule(VmSelection.of("ledger"), place, HOUR, 2);
+        define("db", Map.of());
+        schedule(DB, place, HOUR, 2);
+        assertThat(backups.schedules(true))
+                .extracting(ScheduleInfo::vm)
+                .containsExactly("db", "ledger");
+    }
+
+    @Test
     void labelsAndAll_selectLaterVms() throws Exception {
         BackupPlace labelled = place("labelled");
         schedule(ALL, place, HOUR, 1);

@@ -106,7 +106,8 @@ final class MigrationPlanTest {
                 new ShareConfig(
                         node.volumes().create("data", Map.of("k", "v")).folder(), "t", true);
         StoredVm vm = create("a", share);
-        assertThat(plan(vm).shares().copied()).containsExactly(Map.entry("data", Map.of("k", "v")));
+        assertThat(plan(vm).shares().copied())
+                .containsExactly(Map.entry("data", node.volumes().get("data")));
         try (LockFile _ = VolumeStore.use(share.folder())) {
             assertThatThrownBy(() -> plan(vm)).hasMessageContaining("also used by a running VM");
         }

@@ -4,6 +4,7 @@ import io.queztl.api.backup.BackupInfo;
 import io.queztl.linux.Log;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -17,8 +18,8 @@ public final class Verifier {
     /** The indexes whose chunks are all intact; backups share most of them. */
     private final Set<Chunk> intact = new HashSet<>();
 
-    /** The packs of which a chunk is damaged, or has not been read. */
-    private final Set<String> doubted = new HashSet<>();
+    /** For each backup, the packs of which a chunk is damaged, or has not been read. */
+    private final Map<String, Set<String>> doubts = new HashMap<>();
 
     /** Creates one for a place. */
     public Verifier(Repository repository) {
@@ -45,7 +46,7 @@ public final class Verifier {
                     repository.describe(
                             name,
                             manifest -> {
-                                verify(manifest);
+                                verify(name, manifest);
                                 manifest.packs().keySet().stream()
                                         .filter(repository::isMarked)
                                         .forEach(marked::add);
@@ -66,17 +67,14 @@ public final class Verifier {
     private void unmark(Set<String> packs) throws IOException {
         try {
             for (String name : repository.names()) {
-                Manifest manifest = repository.manifest(name);
-                if (packs.stream().anyMatch(manifest.packs()::containsKey)) {
-                    read(manifest);
-                }
+                readIfItUses(name, packs);
             }
+            repository.refresh();
+            doubts.keySet().removeIf(repository::isGone);
+            doubts.values().forEach(packs::removeAll);
             if (repository.unreadable().isEmpty()) {
                 repository.storage.delete(
-                        packs.stream()
-                                .filter(pack -> !doubted.contains(pack))
-                                .map(pack -> pack + Repository.DAMAGED)
-                                .toList());
+                        packs.stream().map(pack -> pack + Repository.DAMAGED).toList());
             }
         } catch (IOException e) {
             repository.pulse.beat();
@@ -88,15 +86,30 @@ public final class Verifier {
         }
     }
 
-    private void verify(Manifest manifest) throws IOException {
-        Map<String, IOException> failures = read(manifest);
+    private void readIfItUses(String name, Set<String> packs) throws IOException {
+        try {
+            Manifest manifest = repository.manifest(name);
+            if (packs.stream().anyMatch(manifest.packs()::containsKey)) {
+                read(name, manifest);
+            }
+        } catch (IOException e) {
+            repository.refresh();
+            if (!repository.isGone(name)) {
+                throw e;
+            }
+        }
+    }
+
+    private void verify(String name, Manifest manifest) throws IOException {
+        Map<String, IOException> failures = read(name, manifest);
         if (!failures.isEmpty()) {
             throw failures.values().iterator().next();
         }
     }
 
     /** Continues after damage, so that all damaged packs get their marks. */
-    private Map<String, IOException> read(Manifest manifest) throws IOException {
+    private Map<String, IOException> read(String name, Manifest manifest) throws IOException {
+        Set<String> doubted = doubts.computeIfAbsent(name, _ -> new HashSet<>());
         Map<String, IOException> failures = new LinkedHashMap<>();
         for (ChunkStream stream : manifest.streams()) {
             for (Chunk index : stream.indexes()) {

@@ -187,9 +187,17 @@ public final class VolumeStore {
      * VolumePaths#disk}. Until then the volume counts as damaged.
      */
     public VolumeInfo createForDisk(String name, Map<String, String> labels) {
+        return createEmpty(name, Instant.now(), labels, true);
+    }
+
+    /**
+     * Creates what a volume of another node is copied into; for a disk, see {@link #createForDisk}.
+     */
+    public VolumeInfo createEmpty(
+            String name, Instant created, Map<String, String> labels, boolean disk) {
         return create(
                 name,
-                new VolumeFile(Instant.now(), labels, VolumeFile.LOCAL, 0),
+                new VolumeFile(created, labels, disk ? VolumeFile.LOCAL : null, 0),
                 Files::createDirectory);
     }
 

@@ -559,6 +559,28 @@ class RepositoryTest {
     }
 
     @Test
+    void repairedPack_isListedAsIntact_althoughAnotherBackupIsDeletedMeanwhile()
+            throws IOException {
+        String repaired = backUp(open()).name();
+        Path pack = Collections.max(files(), Comparator.comparing(each -> each.toFile().length()));
+        flip(pack);
+        try (Repository repository = open()) {
+            new Verifier(repository).verifyAll();
+        }
+        flip(pack);
+        String other = backUpAnew();
+        try (Repository repository = open();
+                Repository deleting = open()) {
+            assertThat(repository.isMarked(pack.toFile().getName().replace(Repository.PACK, "")))
+                    .isTrue();
+            new Pruner(deleting, _ -> {}).remove(List.of(other));
+            new Verifier(repository).verify(List.of(repaired));
+            repository.refresh();
+            assertThat(repository.list()).singleElement().matches(each -> each.damaged() == null);
+        }
+    }
+
+    @Test
     void retention_listsThePlaceAFewTimes_andReadsEachManifestAFewTimes() throws IOException {
         int count = 40;
         for (int i = 0; i < count; i++) {

@@ -9,8 +9,10 @@ import io.queztl.guests.oci.RootDisk;
 import io.queztl.images.disk.Images;
 import io.queztl.store.transfer.ContentStore;
 import io.queztl.store.vm.VmStore;
+import io.queztl.store.volume.VolumeStore;
 import io.queztl.testkit.LongTest;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -33,6 +35,7 @@ class ClusterMigrationTest extends ClusterFixture {
     @Journey("a cluster that migrates running VMs")
     void runningThenStoppedVm_takesItsDiskAndVolumeAlong() throws Exception {
         CountingVm vm = CountingVm.run(cluster(), "count", 1);
+        Instant created = VolumeStore.of(cluster().home(1)).get("count").created();
 
         Map<?, ?> live = migrate(3, "count", "node2");
         assertThat(Arrays.asList(live.get("source"), live.get("target"), live.get("live")))
@@ -49,6 +52,9 @@ class ClusterMigrationTest extends ClusterFixture {
                 .as("the base is not sent again")
                 .isLessThan(own + base / 2);
         assertThat(vm.awaitOneCopy()).isEqualTo(1);
+        assertThat(VolumeStore.of(cluster().home(1)).get("count").created())
+                .as("what backups identify the volume by")
+                .isEqualTo(created);
         node(3).done("start", "count");
         vm.verify(1);
         vm.remove();
