@@ -30,5 +30,10 @@
       <groupId>com.github.docker-java</groupId><artifactId>docker-java-transport</artifactId><version>3.7.1</version><scope>provided</scope>
       <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
     </dependency>
+    <!-- Testcontainers' own strategies need it to load. -->
+    <dependency>
+      <groupId>org.rnorth.duct-tape</groupId><artifactId>duct-tape</artifactId><version>1.0.8</version><scope>test</scope>
+      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
+    </dependency>
   </dependencies>
 </project>
