@@ -4,12 +4,9 @@
 home=/dev/.queztl
 
 # What a step can change outside its namespaces and the disk. Elastic memory cannot grow under a second
-# keeper, so its size is a part, too.
+# keeper, so the blocks that are plugged are a part, too.
 fingerprint() {
-    local line
-    echo /dev/* /dev/.[!.]* /dev/shm/* /dev/shm/.[!.]* /dev/mqueue/*
-    read -r line </proc/meminfo
-    echo "$line"
+    echo /dev/* /dev/.[!.]* /dev/shm/* /dev/shm/.[!.]* /dev/mqueue/* /sys/devices/system/memory/memory*
     cat /etc/resolv.conf /proc/net/route /proc/sysvipc/*
 } 2>/dev/null
 

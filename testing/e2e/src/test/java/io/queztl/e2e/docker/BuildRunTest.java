@@ -32,6 +32,8 @@ class BuildRunTest extends DockerFixture {
                 RUN [ $$ = 1 ] && grep -f /boot /proc/sys/kernel/random/boot_id && grep x.test /etc/hosts
                 RUN ! grep ' /m ' /proc/mounts && ! grep -l 'slee[p]' /proc/[0-9]*/comm && echo left >/dev/shm/file
                 RUN [ ! -e /dev/shm/file ] && ! grep -f /boot /proc/sys/kernel/random/boot_id
+                RUN cat /proc/sys/kernel/random/boot_id >/boot; busybox dd if=/dev/zero of=/dev/null bs=1G count=1
+                RUN ! grep -f /boot /proc/sys/kernel/random/boot_id
                 """;
         Queztl.Result result = build(steps, "--add-host=x.test:127.0.0.9");
         assertThat(result.status()).as(result.toString()).isZero();
