@@ -28,7 +28,7 @@ pymongo.MongoClient(directConnection=True, serverSelectionTimeoutMS=600000).admi
         ;;
     mariadb)
         mariadb-install-db --no-defaults --user=root --datadir=/data --skip-test-db
-        echo 'CREATE DATABASE test; CREATE USER test; GRANT ALL ON test.* TO test;' >/tmp/init.sql
+        printf '%s;\n' 'CREATE DATABASE test' 'CREATE USER test' 'GRANT ALL ON test.* TO test' >/tmp/init.sql
         exec mariadbd --no-defaults --user=root --datadir=/data --socket=/tmp/socket --init-file=/tmp/init.sql --skip-name-resolve
         ;;
 esac
