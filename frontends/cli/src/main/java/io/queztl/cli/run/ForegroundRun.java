@@ -2,7 +2,6 @@ package io.queztl.cli.run;
 
 import io.queztl.api.RestoreOptions;
 import io.queztl.api.VmDefinition;
-import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
@@ -21,13 +20,11 @@ import io.queztl.runner.RunEnd;
 import io.queztl.runner.RunListener;
 import io.queztl.runner.RunnerMain;
 import io.queztl.runner.VmRunner;
-import io.queztl.store.access.AuditLog;
 import io.queztl.store.access.OwnerAudit;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.pool.Pool;
 import io.queztl.vmm.config.DisplayConfig;
 import java.io.IOException;
-import java.util.Objects;
 import java.util.OptionalInt;
 
 /** Runs a VM on the streams of this command: in a pool worker, else in this process. */
@@ -68,17 +65,11 @@ public final class ForegroundRun {
                 .run(ending -> RunEnd.status(ending, io));
     }
 
-    /**
-     * Records the VM before its start, after which this process is confined. A host that only runs
-     * such VMs stores nothing, and gets no log for them.
-     */
     private static void audit(Home home, VmSpec vm) {
         if (AotTraining.isRecording()) {
             OwnerAudit.ofCommand(home).rehearse();
-        } else if (AuditLog.exists(home)) {
-            String name = Objects.requireNonNullElse(vm.name(), "");
-            String image = vm.guest() instanceof Guest.Image guest ? guest.image() : "";
-            OwnerAudit.ofCommand(home).done("vm.foreground", String.join(" ", name, image));
+        } else {
+            OwnerAudit.ofCommand(home).foreground(vm);
         }
     }
 

@@ -20,6 +20,7 @@ import io.queztl.runner.ExitStatus;
 import io.queztl.runner.Failures;
 import io.queztl.runner.RunEnd;
 import io.queztl.runner.RunListener;
+import io.queztl.store.access.OwnerAudit;
 import io.queztl.store.pool.Pool;
 import io.queztl.store.pool.PoolKey;
 import io.queztl.store.volume.VolumeLocks;
@@ -161,6 +162,10 @@ public final class PoolWorker {
         exitWith(client);
         HostIo io = HostIo.ofProcess();
         VmDefinition vm = request.vm();
+        if (ForwardedArgv.is(message.bytes())) {
+            // Any other client has recorded it.
+            OwnerAudit.ofCommand(home).foreground(vm.spec());
+        }
         RunListener listener =
                 request.quiet() ? RunListener.NONE : RunListener.of(new Progress(io));
         int status =

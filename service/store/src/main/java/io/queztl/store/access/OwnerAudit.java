@@ -3,6 +3,8 @@ package io.queztl.store.access;
 import io.queztl.api.access.AuditEntry;
 import io.queztl.api.access.AuditEntry.Result;
 import io.queztl.api.rpc.RpcJson;
+import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.linux.Log;
@@ -10,6 +12,7 @@ import io.queztl.linux.Redaction;
 import java.io.IOException;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -47,6 +50,18 @@ public final class OwnerAudit {
      */
     public void done(String action, String subject) {
         write(action, subject, Result.DONE, null);
+    }
+
+    /**
+     * Records a VM in the foreground before its start, after which its process is confined. A host
+     * that only runs such VMs stores nothing, and gets no log for them.
+     */
+    public void foreground(VmSpec vm) {
+        if (AuditLog.exists(home)) {
+            String name = Objects.requireNonNullElse(vm.name(), "");
+            String image = vm.guest() instanceof Guest.Image guest ? guest.image() : "";
+            done("vm.foreground", String.join(" ", name, image));
+        }
     }
 
     /** Records a command that may have made only some of its changes. */

@@ -110,8 +110,10 @@ class ProcessPoolTest {
         own = new OwnFolders(folder);
         own.done("pool", "--any");
         Path waiting = waiting();
+        own.done("volume", "create", "begins-the-audit-log");
         assertThat(own.done("run", "--exec", "echo pooled")).isEqualTo("pooled\n");
         assertThat(waiting).doesNotExist();
+        assertThat(own.done("audit")).containsOnlyOnce("vm.foreground");
     }
 
     @Test
