@@ -316,6 +316,11 @@ public final class RunningVm {
     /** Stops a container's processes while its clocks run on; pauses any other guest. */
     synchronized void suspend() throws InterruptedException {
         if (freezer == null || !agentAnswers() || !freezer.suspend(machine.clock())) {
+            if (freezer != null && !machine.paused()) {
+                Log.warn(
+                        RunningVm.class,
+                        "the guest has not confirmed the pause of its container, so the whole VM is paused; its monotonic clock stops until it resumes.");
+            }
             machine.pause();
         }
     }

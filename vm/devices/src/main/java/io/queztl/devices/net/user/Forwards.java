@@ -126,7 +126,14 @@ final class Forwards {
                                 lookup);
                 ports.add(new Port(second.published, second.channel, second.closer, true));
             } catch (IOException | UnsupportedAddressTypeException e) {
-                Log.debug(Forwards.class, "a published port on ::1", e);
+                if (e instanceof IOException failure && ForeignErrors.isAddressInUse(failure)) {
+                    Log.warn(
+                            Forwards.class,
+                            "port %d is published on 127.0.0.1 only, because it is in use on ::1; clients of 'localhost' may reach the other program, so choose another port."
+                                    .formatted(other.getPort()));
+                } else {
+                    Log.debug(Forwards.class, "a published port on a host without ::1", e);
+                }
             }
         }
         listener.accept(published());

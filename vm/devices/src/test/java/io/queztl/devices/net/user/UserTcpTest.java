@@ -3,10 +3,12 @@ package io.queztl.devices.net.user;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.abort;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.queztl.devices.net.InternetChecksum;
 import io.queztl.devices.net.IpAddress;
 import io.queztl.devices.net.NetworkBackend;
+import io.queztl.linux.Log;
 import io.queztl.testkit.random.Seeds;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -14,6 +16,7 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.NetworkInterface;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.SocketException;
@@ -22,6 +25,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -403,6 +407,26 @@ class UserTcpTest {
                 tcp.pump(tcp::allAcknowledged);
                 assertThat(got.get(20, TimeUnit.SECONDS)).isEqualTo(data);
             }
+        }
+    }
+
+    @Test
+    void forwardedPortThatIsInUseOnIpv6_isPublishedWithAWarning() throws Exception {
+        InetAddress v6 = InetAddress.ofLiteral("::1");
+        assumeTrue(NetworkInterface.getByInetAddress(v6) != null, "this host has no ::1");
+        List<String> warnings = new CopyOnWriteArrayList<>();
+        int port;
+        try (ServerSocket free = new ServerSocket(0, 1, LOOPBACK)) {
+            port = free.getLocalPort();
+        }
+        Log.recordIn(warnings::add);
+        try (ServerSocket _ = new ServerSocket(port, 1, v6);
+                TestGuest guest = TestGuest.of(TestGuest.options("user", port + ":80"))) {
+            assertThat(guest.network.forwarded())
+                    .containsExactly(new InetSocketAddress(LOOPBACK, port));
+            assertThat(warnings).anyMatch(each -> each.contains("in use on ::1"));
+        } finally {
+            Log.recordIn(null);
         }
     }
 
