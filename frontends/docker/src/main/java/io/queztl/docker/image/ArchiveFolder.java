@@ -20,7 +20,7 @@ import java.nio.file.attribute.PosixFilePermissions;
  */
 public final class ArchiveFolder implements AutoCloseable {
     private static final String PREFIX = "queztl-load-";
-    private static final int CHUNK = 1 << 20;
+    private static final int CHUNK = 1 << 18;
 
     /** Bytes left free, so that a compressed archive cannot fill the disk that VMs write to. */
     private static final long RESERVE = 64L << 20;
@@ -60,15 +60,16 @@ public final class ArchiveFolder implements AutoCloseable {
     /** Copies the rest of a stream into a new file. */
     Path store(InputStream in) throws IOException {
         Path file = newFile();
+        byte[] part = new byte[CHUNK];
         try (OutputStream out = Files.newOutputStream(file)) {
-            for (byte[] part = in.readNBytes(CHUNK); part.length > 0; part = in.readNBytes(CHUNK)) {
+            for (int count; (count = in.readNBytes(part, 0, CHUNK)) > 0; ) {
                 if (folder.toFile().getUsableSpace() < RESERVE) {
                     throw new RequestException(
                             413,
                             "the archive does not fit into %s; free some space there."
                                     .formatted(parent));
                 }
-                out.write(part);
+                out.write(part, 0, count);
             }
         }
         return file;

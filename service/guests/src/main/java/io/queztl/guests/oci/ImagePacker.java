@@ -6,7 +6,8 @@ import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.base.json.JsonObject;
-import java.io.BufferedOutputStream;
+import io.queztl.images.compress.ParallelGzipOutputStream;
+import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -17,8 +18,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
-import java.util.zip.Deflater;
-import java.util.zip.GZIPOutputStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -234,25 +233,16 @@ public final class ImagePacker implements AutoCloseable {
         return Blob.of(file);
     }
 
-    private OutputStream gzip(Path file) throws IOException {
-        return new BufferedOutputStream(new FastGzip(file, folder), 1 << 18);
-    }
-
     /** Every build waits for this, and few are pushed, so speed matters more than size. */
-    private static final class FastGzip extends GZIPOutputStream {
-        private final Path folder;
-
-        FastGzip(Path file, Path folder) throws IOException {
-            super(Files.newOutputStream(file), 1 << 16);
-            this.folder = folder;
-            def.setLevel(Deflater.BEST_SPEED);
-        }
-
-        @Override
-        public synchronized void write(byte[] bytes, int start, int length) throws IOException {
-            DiskSpace.require(folder, length);
-            super.write(bytes, start, length);
-        }
+    private OutputStream gzip(Path file) throws IOException {
+        return new ParallelGzipOutputStream(
+                new FilterOutputStream(Files.newOutputStream(file)) {
+                    @Override
+                    public void write(byte[] bytes, int start, int length) throws IOException {
+                        DiskSpace.require(folder, length);
+                        out.write(bytes, start, length);
+                    }
+                });
     }
 
     @Override

@@ -1,10 +1,10 @@
 package io.queztl.guests.oci;
 
 import io.queztl.api.spec.Digest;
+import io.queztl.images.compress.ReadAheadInputStream;
 import io.queztl.images.tree.FileTree;
 import io.queztl.images.tree.TarReader;
 import io.queztl.vmm.boot.AnyCompression;
-import java.io.BufferedInputStream;
 import java.io.EOFException;
 import java.io.FilterInputStream;
 import java.io.IOException;
@@ -72,7 +72,7 @@ final class LayerFile {
         long before = tree.spool().length();
         tree.nextLayer();
         try (InputStream raw = Files.newInputStream(file);
-                InputStream plain = new BufferedInputStream(AnyCompression.open(raw), 1 << 16);
+                InputStream plain = new ReadAheadInputStream(AnyCompression.open(raw));
                 InputStream in = new DigestInputStream(new Limited(plain), sum)) {
             TarReader.read(in, tree);
             in.transferTo(OutputStream.nullOutputStream());
