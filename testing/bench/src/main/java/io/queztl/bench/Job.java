@@ -7,7 +7,7 @@ import java.util.List;
  *
  * @param summary what it does, for {@code --list}
  */
-record Job(String name, String summary) {
+record Job(String name, String summary, JobImage image) {
     /** Ends the name of a job that repeats another one's work on the root disk. */
     static final String ON_ROOT = "-root";
 
@@ -25,7 +25,25 @@ record Job(String name, String summary) {
                     new Job("read", "reads a bound source tree three times"),
                     new Job("read-root", "the same on the root disk"),
                     new Job("unpack", "unpacks a source tree into a bound folder"),
-                    new Job("unpack-root", "the same on the root disk"));
+                    new Job("unpack-root", "the same on the root disk"),
+                    new Job("unpack-volume", "the same on an anonymous volume"),
+                    new Job("etcd", "etcd starts on a volume, and stores a key", JobImage.SERVERS),
+                    new Job(
+                            "mariadb",
+                            "MariaDB initialises a volume, starts, and fills a table",
+                            JobImage.SERVERS),
+                    new Job(
+                            "rabbitmq",
+                            "RabbitMQ starts on a volume, and delivers a message",
+                            JobImage.SERVERS),
+                    new Job(
+                            "redis",
+                            "Redis starts on a volume, and answers 1,000 commands",
+                            JobImage.SERVERS));
+
+    Job(String name, String summary) {
+        this(name, summary, JobImage.TOOLS);
+    }
 
     /** Whether it counts in the mean. */
     boolean isTypical() {

@@ -6,38 +6,30 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.EnumMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 /** {@code --jobs}: times whole jobs through the {@code docker} client, the engines in turn. */
 final class JobBench {
-    private static final String IMAGE = "localhost/queztl-jobs:1";
-
     /** Lets an engine finish what it does after a job, so that the next one is not slowed. */
     private static final Duration PAUSE = Duration.ofSeconds(3);
-
-    /** The folder's own {@code /tmp} is not writable for all, and its disk is not needed. */
-    private static final String IMPORT =
-            """
-            mkdir -m 1777 tmp
-            tar -c --owner=0 --group=0 --anchored --exclude=./disk.img --exclude=./tmp \
-                -C "$TREE" . -C "$PWD" tmp | docker import - "$IMAGE"
-            docker run --rm --network none "$IMAGE" true
-            """;
 
     private final Options options;
     private final Path folder;
     private final List<JobEngine> engines = new CopyOnWriteArrayList<>();
-    private Map<String, String> variables = Map.of();
+    private final Map<JobImage, Path> trees = new EnumMap<>(JobImage.class);
+    private final JobReport report = new JobReport();
 
     JobBench(Options options, Path folder) {
         this.options = options;
         this.folder = folder;
     }
 
-    /** Runs the selected jobs once to warm the engines' caches, and then measures them. */
+    /** Measures the selected jobs. */
     JobReport run(CacheFolder cache) throws IOException, InterruptedException {
         List<Job> jobs =
                 Job.ALL.stream().filter(job -> options.only().matcher(job.name()).find()).toList();
@@ -47,22 +39,18 @@ final class JobBench {
         if (!Tool.exists("docker")) {
             throw new IOException("--jobs needs the docker client; './dev deps' installs it.");
         }
-        variables =
-                Map.of(
-                        "IMAGE", IMAGE,
-                        "TREE", LargeTree.obtain(cache, Main::progress).root().toString(),
-                        "SCRIPTS", LargeTree.writeScripts(folder.resolve("scripts")).toString());
+        for (Job job : jobs) {
+            trees.put(job.image(), job.image().tree(cache));
+        }
+        LargeTree.writeScripts(folder.resolve("scripts"));
         Runtime.getRuntime().addShutdownHook(new Thread(this::closeEngines));
         try {
             startEngines(cache);
-            JobReport report = new JobReport();
-            for (Job job : jobs) {
-                Main.progress("running " + job.name());
-                for (int round = 0; round <= options.repeats(); round++) {
-                    for (JobEngine engine : engines) {
-                        measure(job, engine, round > 0, report);
-                    }
-                }
+            runWarm(jobs);
+            boolean podman = engines.stream().anyMatch(each -> each.name().equals("podman"));
+            closeEngines();
+            if (options.cold()) {
+                runCold(jobs.stream().filter(Job::isTypical).toList(), podman);
             }
             return report;
         } finally {
@@ -89,9 +77,11 @@ final class JobBench {
 
     private void load(JobEngine engine) throws IOException, InterruptedException {
         engines.add(engine);
-        Main.progress("importing the image into " + engine.name());
+        Main.progress("importing the images into " + engine.name());
         engine.awaitSocket();
-        engine.run(IMPORT, Files.createTempDirectory(folder, "import"), variables);
+        for (JobImage image : trees.keySet()) {
+            call(engine, "load; job_true", image, Files.createTempDirectory(folder, "import"));
+        }
     }
 
     private void loadPeer(JobEngine peer) throws InterruptedException {
@@ -104,30 +94,110 @@ final class JobBench {
         }
     }
 
-    private void measure(Job job, JobEngine engine, boolean counts, JobReport report)
+    /** The first round warms the engines' caches. */
+    private void runWarm(List<Job> jobs) throws IOException, InterruptedException {
+        for (Job job : jobs) {
+            Main.progress("running " + job.name());
+            for (int round = 0; round <= options.repeats(); round++) {
+                for (JobEngine engine : engines) {
+                    measureWarm(job, engine, round > 0);
+                }
+            }
+        }
+    }
+
+    private void measureWarm(Job job, JobEngine engine, boolean counts)
             throws IOException, InterruptedException {
         Path work = Files.createTempDirectory(folder, "job");
-        String source = ". \"$SCRIPTS/jobs\"; ";
         try {
-            String prepare = "! declare -F %1$s || %1$s".formatted(job.function("prepare"));
-            engine.run(source + prepare, work, variables);
+            prepare(job, engine, work);
             Thread.sleep(PAUSE);
-            long begun = System.nanoTime();
-            String output = engine.run(source + job.function("job"), work, variables);
-            double seconds = (System.nanoTime() - begun) / 1e9;
+            Call run = call(engine, job.function("job"), job.image(), work);
             System.err.printf(
                     Locale.ROOT,
                     "  %s: %.2f s%s%n",
                     engine.name(),
-                    seconds,
+                    run.seconds,
                     counts ? "" : " (not counted)");
             if (counts) {
-                report.add(job, engine.name(), seconds, output);
+                report.add(job, engine.name(), run.seconds, run.output);
             }
         } catch (IOException e) {
             report.fail(job, engine.name(), String.valueOf(e.getMessage()));
         }
         engine.removeContainers();
         FileTrees.deleteQuietly(work);
+    }
+
+    private void runCold(List<Job> jobs, boolean podman) throws IOException, InterruptedException {
+        Main.progress("building the package");
+        Path launcher =
+                Path.of(
+                        Tool.run(List.of("scripts/package.sh", "--folder"))
+                                .lines()
+                                .toList()
+                                .getLast(),
+                        "queztl");
+        for (Job job : jobs) {
+            Main.progress("running " + job.name() + " on new installations");
+            for (int round = 0; round < options.repeats(); round++) {
+                Path home = Files.createDirectory(folder.resolve("c"));
+                measureCold(job, JobEngine.installed(home, launcher), home);
+                if (podman) {
+                    measureCold(job, JobEngine.podman(home), home);
+                }
+                FileTrees.deleteQuietly(home);
+            }
+        }
+    }
+
+    /** Takes an engine that has just been started, and closes it. */
+    private void measureCold(Job job, JobEngine engine, Path home) throws InterruptedException {
+        long begun = System.nanoTime();
+        engines.add(engine);
+        try {
+            engine.awaitSocket();
+            double start = (System.nanoTime() - begun) / 1e9;
+            Path work = Files.createTempDirectory(home, "job");
+            double load = call(engine, "load", job.image(), work).seconds;
+            prepare(job, engine, work);
+            Call run = call(engine, job.function("job"), job.image(), work);
+            System.err.printf(
+                    Locale.ROOT,
+                    "  %s: start %.2f s, load %.2f s, job %.2f s%n",
+                    engine.name(),
+                    start,
+                    load,
+                    run.seconds);
+            report.addCold(job, engine.name(), start + run.seconds, load, run.output);
+        } catch (IOException e) {
+            report.fail(job, engine.name(), "on a new installation: " + e.getMessage());
+        }
+        closeEngines();
+        Thread.sleep(PAUSE);
+    }
+
+    private void prepare(Job job, JobEngine engine, Path work)
+            throws IOException, InterruptedException {
+        call(
+                engine,
+                "! declare -F %1$s || %1$s".formatted(job.function("prepare")),
+                job.image(),
+                work);
+    }
+
+    private record Call(double seconds, String output) {}
+
+    /** Runs a script that has the functions of {@code large/jobs}. */
+    private Call call(JobEngine engine, String script, JobImage image, Path work)
+            throws IOException, InterruptedException {
+        Map<String, String> variables =
+                Map.of(
+                        "IMAGE", image.reference(),
+                        "TREE", Objects.requireNonNull(trees.get(image)).toString(),
+                        "SCRIPTS", folder.resolve("scripts").toString());
+        long begun = System.nanoTime();
+        String output = engine.run(". \"$SCRIPTS/jobs\"; " + script, work, variables);
+        return new Call((System.nanoTime() - begun) / 1e9, output);
     }
 }

@@ -1,6 +1,7 @@
 package io.queztl.bench;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -45,6 +46,16 @@ final class JobEngine implements AutoCloseable {
                 "queztl", folder, folder.resolve("queztl/docker-engine"), daemon, cleanUp);
     }
 
+    /** Starts the daemon of a package, for a user who has no cache yet. */
+    static JobEngine installed(Path parent, Path launcher) throws IOException {
+        Path folder = folder(parent, "queztl");
+        ProcessBuilder daemon = new ProcessBuilder(launcher.toString(), "daemon");
+        daemon.environment().put("XDG_DATA_HOME", folder.resolve("data").toString());
+        daemon.environment().put("XDG_CACHE_HOME", folder.resolve("cache").toString());
+        daemon.environment().put("XDG_RUNTIME_DIR", folder.toString());
+        return new JobEngine("queztl", folder, folder.resolve("queztl/docker-engine"), daemon, "");
+    }
+
     /** Starts the host's podman with its default runtime. */
     static JobEngine podman(Path parent) throws IOException {
         return podman("podman", folder(parent, "podman"), List.of());
@@ -63,7 +74,13 @@ final class JobEngine implements AutoCloseable {
     private static JobEngine podman(String name, Path folder, List<String> runtime)
             throws IOException {
         Path socket = folder.resolve("socket");
-        List<String> line = new ArrayList<>(List.of("podman", "--cgroup-manager=cgroupfs"));
+        List<String> line = new ArrayList<>();
+        if (Files.getAttribute(folder, "unix:uid").equals(0)) {
+            // Root's bridge, firewall rules and mounts would otherwise be the host's.
+            line.addAll(List.of("unshare", "--net", "--mount"));
+        }
+        line.addAll(List.of("podman", "--cgroup-manager=cgroupfs"));
+        line.add("--network-config-dir=" + folder.resolve("networks"));
         line.add("--root=" + folder.resolve("root"));
         line.add("--runroot=" + folder.resolve("run"));
         line.add("--tmpdir=" + folder.resolve("tmp"));
@@ -99,7 +116,7 @@ final class JobEngine implements AutoCloseable {
     void awaitSocket() throws IOException, InterruptedException {
         long end = System.nanoTime() + START_LIMIT.toNanos();
         while (!Files.exists(socket)) {
-            if (server.waitFor(100, TimeUnit.MILLISECONDS) || System.nanoTime() - end > 0) {
+            if (server.waitFor(10, TimeUnit.MILLISECONDS) || System.nanoTime() - end > 0) {
                 throw new IOException("its server did not start: " + Files.readString(log()));
             }
         }
@@ -123,6 +140,7 @@ final class JobEngine implements AutoCloseable {
                         .redirectError(err.toFile());
         shell.environment().keySet().removeIf(variable -> variable.startsWith("DOCKER_"));
         shell.environment().putAll(variables);
+        shell.environment().put("NETWORK", name.equals("gvisor") ? "none" : "");
         shell.environment().put("DOCKER_HOST", "unix://" + socket);
         shell.environment().put("DOCKER_CONFIG", folder.resolve("client").toString());
         Process process = shell.start();
@@ -158,6 +176,23 @@ final class JobEngine implements AutoCloseable {
             server.destroy();
             server.onExit().completeOnTimeout(server, 30, TimeUnit.SECONDS).join();
             server.destroyForcibly();
+            ProcessHandle.allProcesses()
+                    .filter(this::usesOwnCache)
+                    .forEach(ProcessHandle::destroyForcibly);
+        }
+    }
+
+    /**
+     * The training of a new installation's caches outlives the daemon, and would slow the next job.
+     */
+    private boolean usesOwnCache(ProcessHandle process) {
+        try {
+            return Files.readString(
+                            Path.of("/proc/" + process.pid(), "environ"),
+                            StandardCharsets.ISO_8859_1)
+                    .contains("XDG_CACHE_HOME=" + folder.resolve("cache") + "\0");
+        } catch (IOException e) {
+            return false; // it has ended, or is another user's
         }
     }
 }

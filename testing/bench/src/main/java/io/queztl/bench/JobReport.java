@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.DoubleStream;
 import org.jspecify.annotations.Nullable;
 
 /** The times of whole jobs. Its ratios are Queztl's time divided by a peer's. */
@@ -18,6 +19,8 @@ final class JobReport {
     private final Set<Job> jobs = new LinkedHashSet<>();
     private final Set<String> engines = new LinkedHashSet<>();
     private final Map<Cell, List<Double>> seconds = new HashMap<>();
+    private final Map<Cell, List<Double>> coldSeconds = new HashMap<>();
+    private final Map<Cell, List<Double>> loadSeconds = new HashMap<>();
     private final Map<Cell, String> outputs = new HashMap<>();
     private final Map<Cell, String> failures = new HashMap<>();
 
@@ -27,6 +30,23 @@ final class JobReport {
     void add(Job job, String engine, double time, String output) {
         Cell cell = cell(job, engine);
         seconds.computeIfAbsent(cell, _ -> new ArrayList<>()).add(time);
+        compare(cell, output);
+    }
+
+    /**
+     * Records a run on a new installation.
+     *
+     * @param time of the engine's start and the job
+     * @param load of the image's import between them
+     */
+    void addCold(Job job, String engine, double time, double load, String output) {
+        Cell cell = cell(job, engine);
+        coldSeconds.computeIfAbsent(cell, _ -> new ArrayList<>()).add(time);
+        loadSeconds.computeIfAbsent(cell, _ -> new ArrayList<>()).add(load);
+        compare(cell, output);
+    }
+
+    private void compare(Cell cell, String output) {
         if (!outputs.computeIfAbsent(cell, _ -> output).equals(output)) {
             failures.putIfAbsent(cell, "its output differs between runs");
         }
@@ -57,7 +77,11 @@ final class JobReport {
 
     /** Returns not a number if the times do not count. */
     private double median(String job, String engine) {
-        List<Double> times = seconds.get(new Cell(job, engine));
+        return median(seconds, job, engine);
+    }
+
+    private double median(Map<Cell, List<Double>> runs, String job, String engine) {
+        List<Double> times = runs.get(new Cell(job, engine));
         return times == null || failure(job, engine) != null ? Double.NaN : Ratio.median(times);
     }
 
@@ -97,13 +121,49 @@ final class JobReport {
             text.append(Ratio.summary("/ " + peer, ratios(peer)));
             failures(peer).forEach(line -> text.append(line).append('\n'));
         }
-        return text.toString();
+        return text + (coldSeconds.isEmpty() ? "" : coldText());
     }
 
+    private String coldText() {
+        StringBuilder text =
+                new StringBuilder(
+                        "\n%-16s%10s%10s%10s%10s%10s%10s\n"
+                                .formatted(
+                                        "cold, seconds",
+                                        QUEZTL,
+                                        "+ load",
+                                        PODMAN,
+                                        "+ load",
+                                        "ratio",
+                                        "/ warm"));
+        Map<String, Double> toPodman = new LinkedHashMap<>();
+        Map<String, Double> toWarm = new LinkedHashMap<>();
+        for (String job : jobs.stream().filter(Job::isTypical).map(Job::name).toList()) {
+            double own = median(coldSeconds, job, QUEZTL);
+            double load = median(loadSeconds, job, QUEZTL);
+            double other = median(coldSeconds, job, PODMAN);
+            double otherLoad = median(loadSeconds, job, PODMAN);
+            double ratio = (own + load) / (other + otherLoad);
+            double slowdown = own / median(job, QUEZTL);
+            toPodman.put(job, ratio);
+            toWarm.put(job, slowdown);
+            text.append("%-16s".formatted(job));
+            DoubleStream.of(own, load, other, otherLoad, ratio, slowdown)
+                    .forEach(value -> text.append(number(value, 10)));
+            text.append('\n');
+        }
+        toPodman.values().removeIf(each -> each.isNaN());
+        toWarm.values().removeIf(each -> each.isNaN());
+        return text
+                + Ratio.summary("cold with the load / podman", toPodman)
+                + Ratio.summary("cold without it / warm", toWarm);
+    }
+
+    /** Returns the job that does the same on the root disk; it need not exist. */
     private static String onRootDisk(Job job) {
-        return job.name().endsWith("-volume")
-                ? job.name().replace("-volume", "")
-                : job.name() + Job.ON_ROOT;
+        return job.name().equals("postgres-volume")
+                ? "postgres"
+                : job.name().replace("-volume", "") + Job.ON_ROOT;
     }
 
     private static String number(double value, int width) {
@@ -125,17 +185,27 @@ final class JobReport {
 
     /** Returns the seconds of every run that counts, by job and engine. */
     Map<String, Object> figures() {
+        return Map.of(
+                "jobs",
+                figures(seconds),
+                "coldJobs",
+                figures(coldSeconds),
+                "loads",
+                figures(loadSeconds));
+    }
+
+    private Map<String, Object> figures(Map<Cell, List<Double>> runs) {
         Map<String, Object> byJob = new LinkedHashMap<>();
         for (Job job : jobs) {
             Map<String, Object> byEngine = new LinkedHashMap<>();
             for (String engine : engines) {
                 if (failure(job.name(), engine) == null
-                        && seconds.get(new Cell(job.name(), engine)) instanceof List<Double> all) {
+                        && runs.get(new Cell(job.name(), engine)) instanceof List<Double> all) {
                     byEngine.put(engine, all);
                 }
             }
             byJob.put(job.name(), byEngine);
         }
-        return Map.of("jobs", byJob);
+        return byJob;
     }
 }

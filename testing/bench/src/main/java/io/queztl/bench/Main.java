@@ -82,7 +82,7 @@ public final class Main {
             GpuItem.ALL.forEach(item -> System.out.println(item.name()));
             return;
         }
-        if (words.contains("--jobs")) {
+        if (words.contains("--jobs") || words.contains("--warm-jobs")) {
             Job.ALL.forEach(job -> System.out.printf("%-22s %s%n", job.name(), job.summary()));
             return;
         }

@@ -30,6 +30,7 @@ import org.jspecify.annotations.Nullable;
  * @param gpu measure the GPU's simulator instead
  * @param dsm measure page faults between nodes instead
  * @param jobs measure whole jobs through the docker client instead
+ * @param cold measure each of those on a new installation, too
  * @param soakMinutes how long to repeat the suite under Queztl; 0 to compare instead
  * @param verbose print what the guests print
  */
@@ -51,6 +52,7 @@ record Options(
         boolean gpu,
         boolean dsm,
         boolean jobs,
+        boolean cold,
         int soakMinutes,
         boolean verbose) {
     static final String USAGE =
@@ -61,7 +63,8 @@ record Options(
             many times faster Queztl is. Large programs also run on the host and under gVisor.
 
               --jobs            whole jobs through the docker client, from the command to its end,
-                                beside podman and gVisor
+                                beside podman and gVisor; warm, and on a new installation
+              --warm-jobs       only the warm ones, which takes a fraction of the time
               --large           only the large programs: compilers, runtimes and servers, each once
                                 from a cold start
               --small           only the small programs, which are warmed up, and the boots
@@ -115,6 +118,7 @@ record Options(
         boolean gpu = false;
         boolean dsm = false;
         boolean jobs = false;
+        boolean cold = true;
         int soak = 0;
         boolean verbose = false;
         List<String> left = new ArrayList<>(arguments);
@@ -130,6 +134,10 @@ record Options(
                 case "--gpu" -> gpu = true;
                 case "--dsm" -> dsm = true;
                 case "--jobs" -> jobs = true;
+                case "--warm-jobs" -> {
+                    jobs = true;
+                    cold = false;
+                }
                 case "--quick" -> quick = true;
                 case "--repeats" -> repeats = number(option, value(option, left));
                 case "--small" -> small = true;
@@ -179,6 +187,7 @@ record Options(
                 gpu,
                 dsm,
                 jobs,
+                cold,
                 soak,
                 verbose);
     }

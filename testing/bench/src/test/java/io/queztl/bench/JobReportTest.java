@@ -32,6 +32,19 @@ class JobReportTest {
     }
 
     @Test
+    void coldRun_isComparedWithPodmansIncludingTheLoad_andWithTheWarmOneWithoutIt() {
+        Job job = new Job("true", "");
+        add("true", "queztl", "", 2);
+        add("true", "podman", "", 1);
+        report.addCold(job, "queztl", 6, 9, "");
+        report.addCold(job, "podman", 2, 8, "");
+
+        assertThat(report.text()).containsPattern("true +6.00 +9.00 +2.00 +8.00 +1.50 +3.00\n");
+        report.addCold(job, "queztl", 6, 9, "other");
+        assertThat(report.problems()).hasSize(1);
+    }
+
+    @Test
     void wrongOutput_isAProblemOfQueztl_andLeavesOutAPeer() {
         add("java", "queztl", "wrong", 1);
         add("java", "podman", "right", 1);
