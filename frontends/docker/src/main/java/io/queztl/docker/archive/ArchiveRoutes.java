@@ -1,6 +1,7 @@
 package io.queztl.docker.archive;
 
 import io.queztl.api.request.GuestOutput;
+import io.queztl.api.resource.VolumeInfo;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.JsonObject;
 import io.queztl.base.process.InputSource;
@@ -8,6 +9,7 @@ import io.queztl.base.process.ShellText;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.container.MountPoint;
+import io.queztl.docker.container.ReadyLabel;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
@@ -31,6 +33,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Base64;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -80,10 +83,16 @@ public final class ArchiveRoutes {
             if (stored != null) {
                 return stored;
             }
-            if (copied == null) {
-                throw missing(container, path);
+            if (copied != null) {
+                return stat(path, copied);
             }
-            return stat(path, copied);
+            // The first start creates the mount points that the image lacks.
+            String folder = MountPoint.clean(path) + "/";
+            if (container.mounts().stream()
+                    .anyMatch(each -> (each.target() + "/").startsWith(folder))) {
+                return stat(path, new FileNode(FileNode.Kind.DIRECTORY, 0755));
+            }
+            throw missing(container, path);
         }
         String quoted = ShellText.quoted(path);
         GuestOutput printed = new GuestOutput();
@@ -347,19 +356,13 @@ public final class ArchiveRoutes {
         exchange.json(201, Map.of("Id", containers.images().get(created.reference()).id()));
     }
 
-    /**
-     * Unpacks an archive into a container. A stopped one unpacks it at its next start, before its
-     * command.
-     */
+    /** Unpacks an archive into a container. */
     private void put(HttpExchange exchange) throws DockerException, IOException {
         Container container = containers.get(exchange);
         String path = path(exchange);
         try (InputStream tar = AnyCompression.open(exchange.body())) {
             if (!container.vm().running()) {
-                if (!mayBeFolder(container, path)) {
-                    throw noFolder(container, path);
-                }
-                PendingFiles.add(container.vm(), path, tar);
+                putIntoStopped(container, path, tar);
             } else {
                 String quoted = ShellText.quoted(path);
                 int status =
@@ -373,6 +376,11 @@ public final class ArchiveRoutes {
                     throw noFolder(container, path);
                 }
                 if (status != 0) {
+                    if (mountAround(container, path) instanceof MountPoint mount
+                            ? !mount.writable()
+                            : container.host().flag("ReadonlyRootfs")) {
+                        throw readOnly(path);
+                    }
                     throw new DockerException(
                             DockerException.FAILED,
                             "cannot unpack the archive in the container: tar exited with status %d."
@@ -382,6 +390,55 @@ public final class ArchiveRoutes {
         }
         containers.audit().done("vm.cp", container.vm().title() + " to " + path);
         exchange.empty(200);
+    }
+
+    /**
+     * Files for its own disk wait for its next start, which costs less than a VM for each archive.
+     */
+    private void putIntoStopped(Container container, String path, InputStream tar)
+            throws DockerException, IOException {
+        if (!mayBeFolder(container, path)) {
+            throw noFolder(container, path);
+        }
+        MountPoint mount = mountAround(container, path);
+        if (mount != null && !mount.writable()) {
+            throw readOnly(path);
+        }
+        if (mount != null
+                && isFolder(mount)
+                && RootDisk.hasDisk(container.vm().folder())
+                // A ready snapshot needs empty volumes, and includes the pending files.
+                && !(mount.anonymous()
+                        && container.runs() == 0
+                        && container.labels().containsKey(ReadyLabel.NAME))
+                // An earlier archive would overwrite this one.
+                && new PendingArchives(container.vm()).find(path) == null) {
+            UnpackingVm.intoMount(container, path, tar);
+        } else {
+            PendingFiles.add(container.vm(), path, tar);
+        }
+    }
+
+    private boolean isFolder(MountPoint mount) {
+        return containers.volumes().service().find(mount.source()) instanceof VolumeInfo volume
+                ? volume.disk() == null
+                : Files.isDirectory(Path.of(mount.source()));
+    }
+
+    /** Returns the innermost bind or volume that a path lies in. */
+    private static @Nullable MountPoint mountAround(Container container, String path)
+            throws DockerException, IOException {
+        return container.mounts().stream()
+                .filter(each -> (MountPoint.clean(path) + "/").startsWith(each.target() + "/"))
+                .max(Comparator.comparingInt(each -> each.target().length()))
+                .orElse(null);
+    }
+
+    private static DockerException readOnly(String path) {
+        return new DockerException(
+                DockerException.FORBIDDEN,
+                "cannot copy to %s: its volume or the container's root is marked read-only."
+                        .formatted(path));
     }
 
     /** Whether a stopped container has a folder, or gets it at its start. */

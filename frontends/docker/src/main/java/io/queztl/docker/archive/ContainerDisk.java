@@ -52,10 +52,15 @@ final class ContainerDisk implements Closeable {
         }
     }
 
+    /** Creates a folder next to the VM, so that the disk's backing file can be hard-linked. */
+    static Path workFolder(Container container) throws IOException {
+        return WorkFolder.make(container.vm().folder().resolveSibling("."), COPY);
+    }
+
     private static ContainerDisk unpacked(Container container) throws DockerException, IOException {
-        Path folder = WorkFolder.make(container.vm().folder().resolveSibling("."), COPY);
+        Path folder = workFolder(container);
         try {
-            return new ContainerDisk(UnpackedDisk.create(container, folder), folder);
+            return new ContainerDisk(UnpackingVm.disk(container, folder), folder);
         } catch (DockerException | IOException | RuntimeException e) {
             FileTrees.deleteQuietly(folder);
             throw e;
@@ -80,8 +85,7 @@ final class ContainerDisk implements Closeable {
     private static ContainerDisk copy(Containers containers, Container container)
             throws DockerException, IOException {
         sync(containers, container);
-        // Next to the VM, so that the disk's backing file can be hard-linked.
-        Path folder = WorkFolder.make(container.vm().folder().resolveSibling("."), COPY);
+        Path folder = workFolder(container);
         Path file = folder.resolve("disk.qcow2");
         boolean done = false;
         try {

@@ -35,6 +35,7 @@ public final class ContainerRoutes {
     private final Engines engines;
     private final Node node;
     private final Starter starter;
+    private final StartTurns turns = new StartTurns();
 
     /** Starts a stopped container in the way that a request asks for. */
     @FunctionalInterface
@@ -102,8 +103,22 @@ public final class ContainerRoutes {
 
     private void start(HttpExchange exchange)
             throws DockerException, IOException, InterruptedException {
-        Container container = containers.get(exchange);
+        String id = containers.get(exchange).id();
+        turns.begin(id);
+        try {
+            start(containers.get(id), exchange);
+        } finally {
+            turns.end(id);
+        }
+    }
+
+    private void start(Container container, HttpExchange exchange)
+            throws DockerException, IOException, InterruptedException {
         if (container.active()) {
+            if (Views.state(node.find(container.id())).equals("paused")) {
+                throw DockerException.conflict(
+                        "cannot start a paused container, try unpause instead");
+            }
             exchange.empty(304);
             return;
         }
@@ -211,8 +226,14 @@ public final class ContainerRoutes {
             node.call(container.id(), new Operation.Suspend());
         } catch (CommandException e) {
             // Its runner is of an earlier version, or it is migrating.
-            Log.debug(ContainerRoutes.class, "the suspension of a container", e);
             node.call(container.id(), new Operation.Pause());
+            container
+                    .vm()
+                    .warn(
+                            ContainerRoutes.class,
+                            "cannot freeze the container's processes",
+                            e,
+                            "the whole VM is paused, and its monotonic clock stops until it resumes");
         }
         containers.report(container, "pause", Map.of());
         exchange.empty(204);

@@ -10,6 +10,7 @@ import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
 import io.queztl.docker.network.NetworkRoutes;
 import io.queztl.docker.network.Networks;
+import io.queztl.vmm.config.Membership;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -83,12 +84,23 @@ public final class EndpointRoutes {
                     "EndpointConfig.MacAddress is not applied: a running container cannot get another interface; stop it before you connect it.");
             mac = null;
         }
+        Membership membership =
+                new Memberships(containers.node().store())
+                        .of(network, endpoint, List.of(), exchange::warn);
+        if (containers.find(container.state().id()) instanceof Container here
+                && here.networks().stream()
+                        .anyMatch(each -> each.network().equals(network.name()))) {
+            if (container.state().running()) {
+                throw new DockerException(
+                        DockerException.FORBIDDEN,
+                        "endpoint with name %s already exists in network %s"
+                                .formatted(container.state().name(), network.name()));
+            }
+            // Docker replaces the endpoint of a stopped container.
+            service(container).disconnect(here.id(), network.name());
+        }
         service(container)
-                .connect(
-                        container.state().id(),
-                        new Memberships(containers.node().store())
-                                .of(network, endpoint, List.of(), exchange::warn),
-                        mac == null ? null : mac.toString());
+                .connect(container.state().id(), membership, mac == null ? null : mac.toString());
         if (containers.find(container.state().id()) instanceof Container here) {
             here.saveEndpoint(network.name(), endpoint);
         }

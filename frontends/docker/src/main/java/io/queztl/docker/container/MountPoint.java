@@ -126,7 +126,8 @@ public record MountPoint(
         return source.startsWith("/");
     }
 
-    boolean writable() {
+    /** Whether the container may change it. */
+    public boolean writable() {
         return !options.contains("ro");
     }
 

@@ -68,7 +68,8 @@ final class Archive {
         Map<String, String> entries = new TreeMap<>();
         TarArchiveInputStream in = new TarArchiveInputStream(archive);
         for (TarArchiveEntry entry = in.getNextEntry(); entry != null; entry = in.getNextEntry()) {
-            String name = entry.getName().replaceFirst("^\\./", "");
+            // Podman leaves out the name of a mount point; only the volume's is copied.
+            String name = entry.getName().replaceFirst("^\\./", "").replaceFirst("^/", "vol/");
             if (name.matches(names)) {
                 // As in an unpacked archive, a later entry replaces an earlier one.
                 entries.put(

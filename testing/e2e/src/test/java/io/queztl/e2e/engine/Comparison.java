@@ -11,8 +11,11 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -22,7 +25,8 @@ import java.util.TreeSet;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import tools.jackson.databind.JsonNode;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /** Runs seeds on a Queztl and a podman, both of its own. */
 final class Comparison implements AutoCloseable {
@@ -79,13 +83,7 @@ final class Comparison implements AutoCloseable {
         boolean agree = false;
         for (int i = 0; i < ROUNDS; i++) {
             if (!agree) {
-                clear();
-                for (String network : Names.NETWORKS) {
-                    perform(
-                            List.of(new ObjectSteps(random, names).createNetwork(network)),
-                            Map.of(),
-                            result);
-                }
+                reset(random, result);
             }
             Map<String, String> states = new HashMap<>();
             for (String name : Names.CONTAINERS) {
@@ -94,6 +92,42 @@ final class Comparison implements AutoCloseable {
             agree = perform(generator.round(name -> states.getOrDefault(name, "")), states, result);
         }
         return result;
+    }
+
+    /** Sends each request to a container in one state; seeds reach some of these pairs seldom. */
+    Result runEveryStep(String state, long seed) throws Exception {
+        Random random = new Random(seed);
+        Generator generator = new Generator(random, names);
+        Result result = new Result(new ArrayList<>(), new TreeSet<>());
+        String name = Names.CONTAINERS.getFirst();
+        Deque<Step> steps = new ArrayDeque<>();
+        Set<String> kinds = new HashSet<>();
+        for (int i = 0; i < ROUNDS; i++) {
+            Stream.concat(generator.anywhere(name).stream(), generator.control(name).stream())
+                    .map(Supplier::get)
+                    .filter(step -> kinds.add(step.kind()))
+                    .forEach(steps::add);
+        }
+        reset(random, result);
+        for (int i = 0; i < 10 * ROUNDS && !steps.isEmpty(); i++) {
+            String now = queztl.state(name);
+            Step step = now.equals(state) ? steps.remove() : generator.toward(state, name, now);
+            if (!perform(List.of(step), Map.of(name, now), result)) {
+                reset(random, result);
+            }
+        }
+        assertThat(steps).as("the steps that have found no %s container", state).isEmpty();
+        return result;
+    }
+
+    private void reset(Random random, Result result) throws Exception {
+        clear();
+        for (String network : Names.NETWORKS) {
+            perform(
+                    List.of(new ObjectSteps(random, names).createNetwork(network)),
+                    Map.of(),
+                    result);
+        }
     }
 
     /** Returns false if the engines no longer have the same objects. */
@@ -148,6 +182,9 @@ final class Comparison implements AutoCloseable {
             }
             if (Names.CONTAINERS.contains(step.subject())) {
                 seen.put("state", engine.state(step.subject()));
+                if (engine.isOracle() && seen.get("state").equals(Engine.DAMAGED)) {
+                    seen.ignoreAll();
+                }
             }
             return seen;
         });
@@ -156,11 +193,13 @@ final class Comparison implements AutoCloseable {
     /** Deletes all but the first image. */
     private void clear() throws IOException {
         for (Engine engine : List.of(queztl, podman)) {
-            for (JsonNode container : engine.ask("GET /containers/json?all=1", "").json()) {
-                String id = container.path("Id").asString("");
+            // Podman cannot list any container once it has lost the network of one.
+            for (String id :
+                    Stream.concat(Names.CONTAINERS.stream(), Stream.of(LifeSteps.RENAMED))
+                            .toList()) {
                 engine.ask("POST /containers/{id}/unpause", id);
                 Reply reply = engine.ask("DELETE /containers/{id}?force=1&v=1", id);
-                assertThat(reply.ok()).as(reply.text()).isTrue();
+                assertThat(reply.status()).as(reply.text()).isIn(204, 404);
             }
             for (String volume : engine.ask("GET /volumes", "").json().findValuesAsString("Name")) {
                 engine.ask("DELETE /volumes/{name}", volume);

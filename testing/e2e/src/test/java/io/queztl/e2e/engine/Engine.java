@@ -21,6 +21,9 @@ import tools.jackson.databind.JsonNode;
 
 /** A client of Docker's API. Thread-safe. */
 final class Engine {
+    /** The state of a container that its engine fails to inspect. */
+    static final String DAMAGED = "damaged";
+
     private static final Duration LIMIT = Duration.ofMinutes(5);
 
     private final Path socket;
@@ -115,7 +118,11 @@ final class Engine {
 
     /** Returns Docker's name for the state of a container, or {@code absent}. */
     String state(String container) throws IOException {
-        String state = inspect(container).at("/State/Status").asString("absent");
+        Reply reply = ask("GET /containers/{id}/json", container);
+        String state =
+                reply.json()
+                        .at("/State/Status")
+                        .asString(reply.status() == 404 ? "absent" : DAMAGED);
         // Podman has two states of each of these.
         return state.equals("stopped")
                 ? "exited"

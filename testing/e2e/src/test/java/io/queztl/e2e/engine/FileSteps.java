@@ -89,13 +89,18 @@ record FileSteps(Random random, Names names, String name) {
                 "cp to " + folder,
                 folder,
                 file + " of " + owner,
-                (engine, seen) ->
-                        seen.status(
-                                engine.ask(
-                                        "PUT /containers/{id}/archive?copyUIDGID=false&path="
-                                                + folder,
-                                        name,
-                                        bytes)));
+                (engine, seen) -> {
+                    JsonNode host = engine.inspect(name).path("HostConfig");
+                    if (host.path("ReadonlyRootfs").asBoolean(false)
+                            || host.path("Binds").toString().contains(folder + ":ro")) {
+                        seen.circumstance("read-only");
+                    }
+                    seen.status(
+                            engine.ask(
+                                    "PUT /containers/{id}/archive?copyUIDGID=false&path=" + folder,
+                                    name,
+                                    bytes));
+                });
     }
 
     Step copyOut() {

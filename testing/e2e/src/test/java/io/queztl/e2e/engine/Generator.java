@@ -29,54 +29,81 @@ record Generator(Random random, Names names) {
         return steps;
     }
 
-    private Step step(String name, String state) {
+    /** The steps that suit a container in any state. */
+    List<Supplier<Step>> anywhere(String name) {
+        LifeSteps life = new LifeSteps(random, names, name);
+        FileSteps files = new FileSteps(random, names, name);
+        return List.of(
+                life::inspect,
+                life::logs,
+                files::copyIn,
+                files::copyIn,
+                files::copyOut,
+                files::copyOut,
+                files::export,
+                files::diff,
+                files::commit,
+                () -> new ObjectSteps(random, names).connect(name));
+    }
+
+    /** The steps that some states refuse. */
+    List<Supplier<Step>> control(String name) {
+        LifeSteps life = new LifeSteps(random, names, name);
+        InsideSteps inside = new InsideSteps(random, name);
+        return List.of(
+                life::create,
+                life::start,
+                life::restart,
+                life::stop,
+                life::kill,
+                life::pause,
+                life::pause,
+                life::unpause,
+                life::remove,
+                life::race,
+                life::rename,
+                life::top,
+                life::statistics,
+                inside::exec);
+    }
+
+    private List<Supplier<Step>> running(String name) {
         LifeSteps life = new LifeSteps(random, names, name);
         FileSteps files = new FileSteps(random, names, name);
         InsideSteps inside = new InsideSteps(random, name);
-        List<Supplier<Step>> anywhere =
-                List.of(
-                        life::inspect,
-                        life::logs,
-                        files::copyIn,
-                        files::copyIn,
-                        files::copyOut,
-                        files::copyOut,
-                        files::export,
-                        files::diff,
-                        files::commit,
-                        () -> new ObjectSteps(random, names).connect(name));
-        List<Supplier<Step>> control =
-                List.of(
-                        life::create,
-                        life::start,
-                        life::restart,
-                        life::stop,
-                        life::kill,
-                        life::pause,
-                        life::pause,
-                        life::unpause,
-                        life::remove,
-                        life::race,
-                        life::rename,
-                        life::top,
-                        life::statistics,
-                        inside::exec);
-        List<Supplier<Step>> running =
-                List.of(
-                        inside::exec,
-                        inside::process,
-                        inside::limits,
-                        inside::mounts,
-                        inside::ownNames,
-                        inside::peer,
-                        inside::peer,
-                        inside::clocks,
-                        inside::hostEdit,
-                        files::write,
-                        files::write,
-                        files::write,
-                        files::read,
-                        life::signal);
+        return List.of(
+                inside::exec,
+                inside::process,
+                inside::limits,
+                inside::mounts,
+                inside::ownNames,
+                inside::peer,
+                inside::peer,
+                inside::clocks,
+                inside::hostEdit,
+                files::write,
+                files::write,
+                files::write,
+                files::read,
+                life::signal);
+    }
+
+    /** Returns a step that brings a container nearer to a state. */
+    Step toward(String goal, String name, String state) {
+        LifeSteps life = new LifeSteps(random, names, name);
+        return switch (state) {
+            case "absent" -> life.create();
+            case "paused" -> life.unpause();
+            case "running" -> goal.equals("paused") ? life.pause() : life.kill();
+            case "created" -> goal.equals("absent") ? life.remove() : life.start();
+            default -> life.remove();
+        };
+    }
+
+    private Step step(String name, String state) {
+        LifeSteps life = new LifeSteps(random, names, name);
+        List<Supplier<Step>> anywhere = anywhere(name);
+        List<Supplier<Step>> control = control(name);
         int die = random.nextInt(10);
         List<Supplier<Step>> choices =
                 switch (state) {
@@ -84,7 +111,7 @@ record Generator(Random random, Names names) {
                             die < 9
                                     ? List.of(life::create)
                                     : random.nextBoolean() ? anywhere : control;
-                    case "running" -> die < 6 ? running : die < 8 ? anywhere : control;
+                    case "running" -> die < 6 ? running(name) : die < 8 ? anywhere : control;
                     case "paused" ->
                             die < 3 ? List.of(life::unpause) : die < 7 ? anywhere : control;
                     default ->

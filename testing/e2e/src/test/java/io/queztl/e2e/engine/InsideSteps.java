@@ -167,14 +167,14 @@ record InsideSteps(Random random, String name) {
                             continue;
                         }
                         int port = ContainerOptions.PORT;
-                        lookUp(engine, seen, other, endpoint);
+                        lookUp(engine, seen, other, peer);
                         fetch(
                                 engine,
                                 seen,
                                 "by address in " + network,
                                 endpoint.path("IPAddress").asString("") + ":" + port);
                         if (endpoint.path("Aliases").toString().contains("alias-" + other)) {
-                            lookUp(engine, seen, "alias-" + other, endpoint);
+                            lookUp(engine, seen, "alias-" + other, peer);
                         }
                         // Podman does not lead a container to its own port.
                         if (!other.equals(name)
@@ -193,13 +193,17 @@ record InsideSteps(Random random, String name) {
                 });
     }
 
-    /** The C library would also ask for an IPv6 address, for which podman waits for the outside. */
-    private void lookUp(Engine engine, Observation seen, String peer, JsonNode endpoint)
+    /** Docker's documentation is the oracle here, since podman's DNS server is unreliable. */
+    private void lookUp(Engine engine, Observation seen, String word, JsonNode peer)
             throws IOException {
-        String answer = engine.shell(name, "nslookup -type=a %s.".formatted(peer)).out();
-        seen.put(
-                "address of " + peer,
-                answer.contains("Address: " + endpoint.path("IPAddress").asString("") + "\n"));
+        boolean found = true;
+        if (!engine.isOracle()) {
+            String answer = engine.shell(name, "nslookup -type=a %s.".formatted(word)).out();
+            found =
+                    peer.at("/NetworkSettings/Networks").findValuesAsString("IPAddress").stream()
+                            .anyMatch(address -> answer.contains("Address: " + address + "\n"));
+        }
+        seen.put("address of " + word, found);
     }
 
     private void fetch(Engine engine, Observation seen, String way, String address)

@@ -15,6 +15,9 @@ import tools.jackson.databind.JsonNode;
 
 /** The steps that create, control and describe one container. */
 record LifeSteps(Random random, Names names, String name) {
+    /** A container has this name only within a step. */
+    static final String RENAMED = "renamed";
+
     private static final String AWAIT =
             "for i in $(seq 3000); do %s && exit; usleep 20000; done; exit 1";
 
@@ -43,7 +46,19 @@ record LifeSteps(Random random, Names names, String name) {
     }
 
     Step restart() {
-        return starting("restart", "POST /containers/{id}/restart?t=60");
+        Step.Action restart = starting("restart", "POST /containers/{id}/restart?t=60").action();
+        return step(
+                "restart",
+                "",
+                (engine, seen) -> {
+                    // Podman's clean-up after the old run races with the new one, and may take its
+                    // network.
+                    if (engine.isOracle() && engine.state(name).equals("running")) {
+                        engine.ask("POST /containers/{id}/stop?t=60", name);
+                        engine.ask("POST /containers/{id}/wait", name);
+                    }
+                    restart.perform(engine, seen);
+                });
     }
 
     private Step starting(String kind, String route) {
@@ -66,7 +81,7 @@ record LifeSteps(Random random, Names names, String name) {
                     "wget -q -O /dev/null http://127.0.0.1:%d/".formatted(ContainerOptions.PORT);
             int status = engine.shell(name, AWAIT.formatted(get)).status();
             seen.put("serves", status);
-            // That happens now and then after podman's restart.
+            // Podman's clean-up after an earlier run has come late.
             if (engine.isOracle() && status != 0) {
                 seen.ignoreAll();
             }
@@ -87,8 +102,12 @@ record LifeSteps(Random random, Names names, String name) {
                 kind,
                 "",
                 (engine, seen) -> {
-                    boolean running = engine.state(name).equals("running");
-                    if (seen.status(engine.ask(route, name)) && running) {
+                    String before = engine.state(name);
+                    if (seen.status(engine.ask(route, name)) && before.matches("running|paused")) {
+                        if (before.equals("paused")) {
+                            // The signal would otherwise end the container during some later step.
+                            engine.ask("POST /containers/{id}/unpause", name);
+                        }
                         seen.members(
                                 engine.ask("POST /containers/{id}/wait", name).json(),
                                 "/StatusCode");
@@ -154,7 +173,7 @@ record LifeSteps(Random random, Names names, String name) {
 
     /** A name that has been free gets its owner back, since other containers know it by that. */
     Step rename() {
-        String other = random.nextBoolean() ? "renamed" : Names.any(random, Names.CONTAINERS);
+        String other = random.nextBoolean() ? RENAMED : Names.any(random, Names.CONTAINERS);
         return new Step(
                 other.equals(name) ? "rename to its name" : "rename",
                 name,

@@ -169,9 +169,17 @@ record ObjectSteps(Random random, Names names) {
                 container,
                 network,
                 (engine, seen) -> {
-                    seen.put(
-                            "is a member",
-                            engine.inspect(container).at("/NetworkSettings/Networks").has(network));
+                    JsonNode before = engine.inspect(container);
+                    boolean member = before.at("/NetworkSettings/Networks").has(network);
+                    seen.put("is a member", member);
+                    seen.circumstance(
+                            member
+                                    ? "a member"
+                                    : before.at("/HostConfig/NetworkMode")
+                                                    .asString("")
+                                                    .equals("none")
+                                            ? "without networks"
+                                            : "no member");
                     seen.status(
                             engine.ask(
                                     "POST /networks/{id}/" + action,

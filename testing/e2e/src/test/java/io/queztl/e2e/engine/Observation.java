@@ -16,6 +16,7 @@ final class Observation {
 
     private final Map<String, String> values = new TreeMap<>();
     private String message = "";
+    private String circumstance = "";
     private boolean ignored;
 
     void put(String name, Object value) {
@@ -56,6 +57,13 @@ final class Observation {
         }
     }
 
+    /**
+     * Becomes part of each difference, so that an entry of the list can be limited to this case.
+     */
+    void circumstance(String text) {
+        circumstance = text + ": ";
+    }
+
     /** Only the status is compared, since the oracle is known to be wrong. */
     void ignoreAll() {
         ignored = true;
@@ -87,7 +95,9 @@ final class Observation {
         }
         return names.stream()
                 .filter(name -> !agree(get(name), podman.get(name)))
-                .map(name -> "%s: %s, podman %s".formatted(name, get(name), podman.get(name)))
+                .map(name ->
+                        circumstance
+                                + "%s: %s, podman %s".formatted(name, get(name), podman.get(name)))
                 .toList();
     }
 

@@ -23,6 +23,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Compares Docker's API with podman's at random; docs/inside/engine-oracle.md has the method. */
 class PodmanOracleTest {
@@ -53,6 +55,16 @@ class PodmanOracleTest {
             for (long seed : List.of(1L, 2L)) {
                 requireAgreement(run(comparison, seed), seed);
             }
+        }
+    }
+
+    @ParameterizedTest
+    @LongTest
+    @ValueSource(strings = {"absent", "created", "paused", "exited", "running"})
+    void everyStepInOneState_differsOnlyAsListed(String state) throws Exception {
+        long seed = Seeds.seed("PodmanOracleTest");
+        try (Comparison comparison = new Comparison(Queztl.LAUNCHER, folder)) {
+            requireAgreement(comparison.runEveryStep(state, seed), seed);
         }
     }
 

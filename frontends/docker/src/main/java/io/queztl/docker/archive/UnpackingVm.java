@@ -6,7 +6,9 @@ import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.HealthCheckSpec;
 import io.queztl.api.spec.ImageOverrides;
 import io.queztl.api.spec.VmSpec;
+import io.queztl.api.spec.VmSpecBuilder;
 import io.queztl.api.spec.Volume;
+import io.queztl.base.files.FileTrees;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.MountPoint;
 import io.queztl.docker.container.TemporaryNode;
@@ -19,36 +21,80 @@ import io.queztl.store.vm.PendingFiles;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
 import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.InterruptedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
- * The disk of a stopped container as its next start will leave it, with the files that were copied
- * in. A temporary VM unpacks them onto an overlay, so the container stays as it is.
+ * A temporary VM that unpacks what was copied into a stopped container. Its root is an overlay, so
+ * the container's disk stays as it is.
  */
-final class UnpackedDisk {
+final class UnpackingVm {
     private static final Duration LIMIT = Duration.ofMinutes(30);
 
-    private UnpackedDisk() {}
+    private UnpackingVm() {}
+
+    /** Gives the temporary VM its archives. */
+    private interface Archives {
+        void addTo(StoredVm vm) throws IOException;
+    }
 
     /**
-     * Returns the disk.
+     * Returns the container's disk as its next start will leave it.
      *
      * @param folder receives its files
      */
-    static DiskConfig create(Container container, Path folder) throws DockerException, IOException {
+    static DiskConfig disk(Container container, Path folder) throws DockerException, IOException {
+        VmSpec spec = spec(container, "0").volumes(emptyMounts(container, folder)).build();
+        return run(container, spec, folder, vm -> PendingFiles.copy(container.vm(), vm));
+    }
+
+    /**
+     * Unpacks an archive into one of the container's binds or volumes, which others may read, and
+     * which outlive it.
+     */
+    static void intoMount(Container container, String path, InputStream tar)
+            throws DockerException, IOException {
+        VmSpec own = container.spec();
+        // The user decides whose the files without a noted owner are.
+        VmSpecBuilder spec = spec(container, ((Guest.Image) own.guest()).changes().user());
+        Map<String, String> paths = new HashMap<>();
+        for (ShareConfig share : own.devices(ShareConfig.class)) {
+            spec.device(share.at(container.vm().metadata().folder().resolve(share.folder())));
+            if (own.mounts().get(share.tag()) instanceof String target) {
+                paths.put(share.tag(), target);
+            }
+        }
+        Path folder = ContainerDisk.workFolder(container);
+        try {
+            run(
+                    container,
+                    spec.mounts(paths).build(),
+                    folder,
+                    vm -> PendingFiles.add(vm, path, tar));
+        } finally {
+            FileTrees.deleteQuietly(folder);
+        }
+    }
+
+    /** Returns the VM's disk. */
+    private static DiskConfig run(Container container, VmSpec spec, Path folder, Archives archives)
+            throws IOException {
         try (TemporaryNode place = new TemporaryNode(container.home(), folder)) {
             StoredVm original = container.vm();
             StoredVm vm =
                     place.node()
                             .create(
-                                    VmDefinition.of(spec(container, folder))
+                                    VmDefinition.of(spec)
                                             .withHealth(HealthCheckSpec.DISABLED)
                                             .withFolder(Path.of("/")),
                                     VmStore.newId(),
@@ -63,15 +109,15 @@ final class UnpackedDisk {
                                                 ImageMetadata.ofVm(original.folder()),
                                                 draft.folder());
                                         OutputLog.begin(draft);
-                                        PendingFiles.copy(original, draft);
                                     });
+            archives.addTo(vm);
             Thread limit = Thread.startVirtualThread(() -> place.stopAfter(vm, LIMIT));
             try {
                 place.node().start(vm.id(), _ -> {});
                 if (!(place.node().awaitRun(vm, 0).status() instanceof Integer status
                         && status == 0)) {
                     throw new IOException(
-                            "cannot unpack the files that were copied into '%s'; start it to see why"
+                            "cannot unpack the files that were copied into '%s'; check the archive and the free space, or start the container to see why"
                                     .formatted(original.title()));
                 }
                 return RootDisk.existing(vm.folder());
@@ -86,7 +132,7 @@ final class UnpackedDisk {
     }
 
     /** What was copied into a volume or a bind goes to an empty one, and not onto the disk. */
-    private static VmSpec spec(Container container, Path folder)
+    private static List<Volume> emptyMounts(Container container, Path folder)
             throws DockerException, IOException {
         List<Volume> mounts = new ArrayList<>();
         for (MountPoint point : container.mounts()) {
@@ -99,6 +145,10 @@ final class UnpackedDisk {
                             point.target(),
                             true));
         }
+        return mounts;
+    }
+
+    private static VmSpecBuilder spec(Container container, @Nullable String user) {
         VmSpec own = container.spec();
         Guest.Image image = (Guest.Image) own.guest();
         Guest guest =
@@ -108,7 +158,7 @@ final class UnpackedDisk {
                         null,
                         false,
                         List.of("/dev/.queztl/busybox", "true"),
-                        new ImageOverrides(Map.of(), "/", "0", ""),
+                        new ImageOverrides(Map.of(), "/", user, ""),
                         ContainerSetup.NONE,
                         null,
                         false,
@@ -119,8 +169,6 @@ final class UnpackedDisk {
                 .cpus(own.cpus())
                 .memoryBytes(own.memoryBytes())
                 .maximum(own.maximum())
-                .agent()
-                .volumes(mounts)
-                .build();
+                .agent();
     }
 }
