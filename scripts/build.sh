@@ -16,7 +16,8 @@ exec 9>target/build.lock
 if command -v flock >/dev/null 2>&1; then flock 9; fi
 
 modules='--projects frontends/daemon,vm/hotspot --also-make'
-tests=-Dmaven.test.skip=true
+# The tests with Debian 13's kernel ignore the first property.
+tests='-Dmaven.test.skip=true -DskipTests'
 stale=
 case ${1:-} in
     --if-needed)
