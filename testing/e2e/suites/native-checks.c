@@ -129,6 +129,32 @@ static int code_rewritten_through_another_address_runs(void) {
     return rewrite_and_call(written, called, 40);
 }
 
+/* Runs a page, appends CPUID to it, and runs that. The kernel writes it, so no store is native. */
+static int append_cpuid(uint8_t *written, uint8_t *called, int protects) {
+    /* push rbx; mov eax, 0x80000002; cpuid; pop rbx; ret */
+    static const uint8_t brand[] = {0x53, 0xb8, 2, 0, 0, 0x80, 0x0f, 0xa2, 0x5b, 0xc3};
+    int ends[2];
+    if (pipe(ends) || write(ends[1], brand, sizeof brand) < 0) return 0;
+    memset(written, 0xc3, PAGE);
+    if (protects) mprotect(called, PAGE, PROT_READ | PROT_EXEC);
+    for (int i = 0; i < ROUNDS; i++) ((void (*)(void))called)();
+    if (protects) mprotect(written, PAGE, PROT_READ | PROT_WRITE);
+    if (read(ends[0], written + 2048, sizeof brand) < 0) return 0;
+    if (protects) mprotect(called, PAGE, PROT_READ | PROT_EXEC);
+    int name = ((int (*)(void))(called + 2048))();
+    return !memcmp(&name, "Quez", 4);
+}
+
+static int appended_code_sees_the_guests_cpu(void) {
+    uint8_t *code = pages(2, PROT_READ | PROT_WRITE | PROT_EXEC, MAP_PRIVATE);
+    int file = memfd_create("code", 0);
+    if (ftruncate(file, PAGE)) return 0;
+    uint8_t *written = mmap(NULL, PAGE, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+    uint8_t *called = mmap(NULL, PAGE, PROT_READ | PROT_EXEC, MAP_SHARED, file, 0);
+    return append_cpuid(code, code, 0) && append_cpuid(code + PAGE, code + PAGE, 1) &&
+           append_cpuid(written, called, 0);
+}
+
 static volatile long *counter;
 static volatile int done;
 
@@ -296,6 +322,7 @@ int main(int count, char **arguments) {
     CHECK(time_and_cpu_number_are_the_guests);
     CHECK(rewritten_code_runs);
     CHECK(code_rewritten_through_another_address_runs);
+    CHECK(appended_code_sees_the_guests_cpu);
     CHECK(other_threads_lose_rights_at_once);
     CHECK(unmapped_pages_are_gone);
     CHECK(forked_processes_have_their_own_memory);

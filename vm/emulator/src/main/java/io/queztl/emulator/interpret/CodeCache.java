@@ -95,6 +95,8 @@ public final class CodeCache {
     /** How often translated code was invalidated. */
     private final AtomicInteger translated = new AtomicInteger();
 
+    private final AtomicInteger nativeChanges = new AtomicInteger();
+
     /** Makes regions of blocks. */
     final HotBytecode hotBytecode;
 
@@ -167,6 +169,7 @@ public final class CodeCache {
         int before = translated.get();
         synchronized (page) {
             page.generation++;
+            stopNativeUse(page);
             page.patched = true;
             page.sought = false;
             if (page.stored == null && !page.isEmpty() && page.isFree(physical, bytes)) {
@@ -377,12 +380,32 @@ public final class CodeCache {
         }
     }
 
-    /** Returns a test of whether a page of RAM has not been written since this call. */
+    /**
+     * Returns a test of whether a page of RAM has not been written since this call. The first write
+     * ends the stretches of native mode, and counts in {@link #nativeChanges}.
+     */
     public BooleanSupplier unchanged(Cpu c, long physical) {
         CodePage page = page(c, physical);
-        long generation = generation(page);
+        long generation;
+        synchronized (page) {
+            generation = page.generation;
+            page.runsNatively = true;
+        }
         watch(c, physical);
         return () -> !page.dropped && page.generation == generation;
+    }
+
+    /** Changes whenever a test from {@link #unchanged} has become false. */
+    public int nativeChanges() {
+        return nativeChanges.get();
+    }
+
+    private void stopNativeUse(CodePage page) {
+        if (page.runsNatively) {
+            page.runsNatively = false;
+            nativeChanges.incrementAndGet();
+            shared.exclusive.forEach(c -> c.attend(Cpu.ATTENTION_CODE));
+        }
     }
 
     /** Makes writes to a page come by here from now on. */
@@ -455,6 +478,7 @@ public final class CodeCache {
     private void drop(CodePage page) {
         synchronized (page) {
             page.dropped = true;
+            stopNativeUse(page);
             dropStored(page, InvalidationReason.TRIMMED);
             page.forEach(b -> invalidate(b, InvalidationReason.TRIMMED));
             page.removeIf(b -> forget(b, true));

@@ -26,6 +26,9 @@ final class CodePage {
     /** Changes when the page is written. */
     volatile long generation;
 
+    /** A sandboxed process may execute it, and must learn of the next write. */
+    boolean runsNatively;
+
     /** Its region from {@link StoredCode}, which any write invalidates. */
     @Nullable HostRegion stored;
 

@@ -16,15 +16,12 @@ final class GuestTables {
     /** The bits of what {@link #page} returns, as in a page-table entry. */
     static final long ADDRESS = (1L << CpuModel.PHYSICAL_BITS) - 1 & -4096L;
 
-    static final long PRESENT = 1, WRITABLE = 2, NO_EXECUTE = 1L << 63;
+    static final long PRESENT = 1, WRITABLE = 2, DIRTY = 1 << 6, NO_EXECUTE = 1L << 63;
 
     static final int ENTRIES = 512;
 
-    private static final long USER = 4,
-            ACCESSED = 1 << 5,
-            DIRTY = 1 << 6,
-            LARGE = 1 << 7,
-            GLOBAL = 1 << 8;
+    private static final long USER = 4, ACCESSED = 1 << 5, LARGE = 1 << 7, GLOBAL = 1 << 8;
+
     private static final long RESERVED = (1L << 52) - (1L << CpuModel.PHYSICAL_BITS);
     private static final long USABLE = PRESENT | USER | ACCESSED;
     private static final int TOP_SHIFT = 39, GIB_SHIFT = 30, DIRECTORY_SHIFT = 21, KEY_SHIFT = 59;
@@ -145,6 +142,6 @@ final class GuestTables {
             return 0;
         }
         long writable = key == 0 && (entry & DIRTY) != 0 ? WRITABLE & ~denied : 0;
-        return entry & (ADDRESS | PRESENT | NO_EXECUTE | writable) | denied & NO_EXECUTE;
+        return entry & (ADDRESS | PRESENT | DIRTY | NO_EXECUTE | writable) | denied & NO_EXECUTE;
     }
 }

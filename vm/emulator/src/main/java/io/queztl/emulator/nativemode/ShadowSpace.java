@@ -37,13 +37,6 @@ final class ShadowSpace {
     /** A fault maps what is present of the aligned block of so many pages. */
     private static final int AROUND = 32;
 
-    /**
-     * So many times a page that the guest may write and execute changes from one to the other, and
-     * is searched for sensitive instructions; later ones get both rights. JIT compilers generate
-     * their CPUID code first, and patch the rest all the time.
-     */
-    private static final int SWITCHES = 64;
-
     /** Hosts do not let processes map lower addresses. */
     private static final long LOWEST = 64 << 10;
 
@@ -63,6 +56,7 @@ final class ShadowSpace {
     private final SecondStage stage;
     private final SensitiveInstructions sensitive;
     private final PatchedPages patched;
+    private final SearchedPages searched;
 
     private final @Nullable ShadowTable[] chains = new ShadowTable[CHAINS];
     private final List<ShadowTable> tables = new ArrayList<>();
@@ -89,8 +83,6 @@ final class ShadowSpace {
     /** A page of 1 GiB was mapped, whose flush concerns more than one table. */
     private boolean hasHugePage;
 
-    private int switches;
-
     ShadowSpace(Cpu c, SandboxProcess process, GuestTables guest, SensitiveInstructions sensitive) {
         this.process = process;
         this.guest = guest;
@@ -98,6 +90,7 @@ final class ShadowSpace {
         stage = c.shared.memory.secondStage();
         held = c.remote instanceof RemotePages remote ? new HeldPages(remote) : null;
         patched = new PatchedPages(c, process, sensitive, this::unmapCopy);
+        searched = new SearchedPages(c, this::withdraw);
     }
 
     /** Unmaps everything, for another address space. */
@@ -113,7 +106,7 @@ final class ShadowSpace {
         stale = false;
         hasNewCode = false;
         hasHugePage = false;
-        switches = 0;
+        searched.clear();
         process.unmapAll();
         process.time.clear();
         process.eraseFrames();
@@ -167,6 +160,7 @@ final class ShadowSpace {
         if (held != null && held.hasLost()) {
             takeAgain(held.drainLost());
         }
+        searched.withdrawWritten();
         if (hasNewCode) {
             protectCode();
         }
@@ -353,14 +347,29 @@ final class ShadowSpace {
         if ((page & GuestTables.NO_EXECUTE) != 0) {
             return rights;
         }
-        if (writes && switches < SWITCHES) {
-            if (access != HostAbi.EXECUTE) {
-                return rights;
+        if (searched.isOpen()) {
+            long physical = page & GuestTables.ADDRESS;
+            if (access == HostAbi.EXECUTE || (stage.state(physical) & SecondStage.CODE) != 0) {
+                searched.watch(address, physical);
+                rights = HostAbi.READ;
+            } else if ((page & GuestTables.DIRTY) != 0) {
+                return rights; // generated code, which is watched once it runs
             }
-            switches++;
-            rights = HostAbi.READ;
         }
         return rights | (sensitive.areIn(address, ramOffset) ? SENSITIVE : HostAbi.EXECUTE);
+    }
+
+    private boolean withdraw(long address, long physical) {
+        ShadowTable t = find(address);
+        int index = ShadowTable.index(address);
+        if (t == null || (t.pages[index] & GuestTables.ADDRESS) != physical) {
+            return false;
+        }
+        if ((t.rights[index] & (HostAbi.EXECUTE | PATCHED)) == HostAbi.EXECUTE) {
+            t.rights[index] &= ~HostAbi.EXECUTE;
+            process.protect(address, t.rights[index] & HOST_RIGHTS);
+        }
+        return true;
     }
 
     private static void forget(ShadowTable t, int index) {
