@@ -148,7 +148,8 @@ final class SoftwareVcpu implements Vcpu, VcpuSignals {
 
     @Override
     public void nmi() {
-        signal(Cpu.ATTENTION_NMI);
+        cpu.raiseNmi();
+        LockSupport.unpark(cpu.thread);
     }
 
     @Override

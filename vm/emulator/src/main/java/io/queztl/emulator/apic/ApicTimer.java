@@ -80,7 +80,7 @@ final class ApicTimer {
         if (!armed || mode == TSC_DEADLINE) {
             return 0;
         }
-        long left = (deadline - timers.clock().nanos()) / divisor();
+        long left = Math.ceilDiv(deadline - timers.clock().nanos(), divisor());
         if (left <= 0) {
             // Late: a one-shot timer has ended, a periodic one is on its next lap.
             long count = Integer.toUnsignedLong(initialCount);
@@ -142,7 +142,7 @@ final class ApicTimer {
     }
 
     /**
-     * The host timer ran.
+     * The host timer ran, or may be late.
      *
      * @return true if the interrupt is due
      */

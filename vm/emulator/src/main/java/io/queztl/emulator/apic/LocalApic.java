@@ -402,6 +402,10 @@ public final class LocalApic implements LocalInterrupts, Snapshottable<LocalApic
     }
 
     private void writeLvt(int entry, int value) {
+        if (entry == LVT_TIMER && timer.expire()) {
+            // The host's timer is late: the count has ended under the old mode and vector.
+            local(LVT_TIMER);
+        }
         lvt[entry] = ApicLayout.writable(entry, value);
         if ((spurious & SVR_ENABLE) == 0) {
             lvt[entry] |= MASKED;

@@ -75,7 +75,7 @@ public final class Cpu {
     /** Bit of {@link #attention}: another vCPU wants to run alone. */
     public static final int ATTENTION_EXCLUSIVE = 16;
 
-    /** Bit of {@link #attention}: single-step, breakpoints, traps or a shadow: the slow loop. */
+    /** Bit of {@link #attention}: single-step, RF, traps or a shadow: the slow loop. */
     public static final int ATTENTION_DEBUG = 32;
 
     /** Bit of {@link #attention}: SIPI was latched in {@link #sipiVector}. */
@@ -107,6 +107,12 @@ public final class Cpu {
 
     /** Bit of {@link #attention}: a host device may have overwritten code; fetch anew. */
     public static final int ATTENTION_FETCHES = 1 << 13;
+
+    /**
+     * Bit of {@link #attention}: another NMI came before the vCPU saw the first. A CPU would have
+     * taken the first at once, and latched this one.
+     */
+    public static final int ATTENTION_SECOND_NMI = 1 << 14;
 
     /** General registers; see the class comment. */
     public final long[] r = new long[18];
@@ -310,6 +316,9 @@ public final class Cpu {
 
     /** What a debugger watches; none, most of the time. */
     public Watchpoint[] watchpoints = {};
+
+    /** The linear addresses at which a debugger stops. */
+    public long[] breakpoints = {};
 
     /** The one of them that the current instruction has touched. */
     public @Nullable Watchpoint watched;
@@ -707,5 +716,26 @@ public final class Cpu {
     /** Clears attention bits; returns all bits as they were. */
     public int unattend(int bits) {
         return (int) ATTENTION.getAndBitwiseAnd(this, ~bits);
+    }
+
+    /** Latches an NMI; any thread may call. */
+    public void raiseNmi() {
+        int old;
+        int bit;
+        do {
+            old = attention;
+            bit = (old & ATTENTION_NMI) == 0 ? ATTENTION_NMI : ATTENTION_SECOND_NMI;
+        } while (!ATTENTION.compareAndSet(this, old, old | bit));
+        attend(0);
+    }
+
+    /** Takes one of the latched NMIs. */
+    public void takeNmi() {
+        int old;
+        int bit;
+        do {
+            old = attention;
+            bit = (old & ATTENTION_SECOND_NMI) == 0 ? ATTENTION_NMI : ATTENTION_SECOND_NMI;
+        } while (!ATTENTION.compareAndSet(this, old, old & ~bit));
     }
 }

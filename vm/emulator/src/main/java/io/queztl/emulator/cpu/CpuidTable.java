@@ -100,6 +100,13 @@ public final class CpuidTable {
         return amd;
     }
 
+    /** The width of a physical address. */
+    public int physicalBits() {
+        return find(0x8000_0008, 0) instanceof CpuidLeaf widths
+                ? widths.eax() & 0xff
+                : CpuIdentity.MIN_PHYSICAL_BITS;
+    }
+
     /** Whether CPUID reports a trait. */
     public boolean has(CpuTrait trait) {
         return traits.contains(trait);

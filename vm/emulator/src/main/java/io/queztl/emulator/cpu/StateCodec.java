@@ -145,7 +145,11 @@ public final class StateCodec {
         c.pendingDebug = trap ? inFlight.conditions() : 0;
         c.inFlight = trap ? EventInFlight.NONE : inFlight;
         c.sipiVector = Math.max(e.startupVector(), 0);
-        c.unattend(Cpu.ATTENTION_NMI | Cpu.ATTENTION_INIT | Cpu.ATTENTION_SIPI);
+        c.unattend(
+                Cpu.ATTENTION_NMI
+                        | Cpu.ATTENTION_SECOND_NMI
+                        | Cpu.ATTENTION_INIT
+                        | Cpu.ATTENTION_SIPI);
         c.attend(
                 (e.nmiPending() ? Cpu.ATTENTION_NMI : 0)
                         | (e.initPending() ? Cpu.ATTENTION_INIT : 0)

@@ -22,7 +22,7 @@ final class BlockLoop {
     /** The next instruction raised the CPU's last fault. */
     static final int FAULTED = 1 << 16;
 
-    /** The next instruction is no longer what memory holds. */
+    /** The next instruction is no longer what memory holds, or a trap comes before it. */
     static final int STOPPED = 1 << 17;
 
     private BlockLoop() {}
@@ -259,5 +259,21 @@ final class BlockLoop {
         } catch (GuestException e) {
             return k - 1 | FAULTED;
         }
+    }
+
+    /** As {@link #run}, but slower: it also stops behind an instruction that hits a watchpoint. */
+    static int runUntilTrap(Cpu c, Block b) {
+        Insn[] insns = b.decoded;
+        for (int k = 0; k < insns.length; k++) {
+            if (k > 0 && (!b.valid || (c.attention & Cpu.ATTENTION_DEBUG) != 0)) {
+                return k | STOPPED;
+            }
+            try {
+                general(c, insns[k]);
+            } catch (GuestException e) {
+                return k | FAULTED;
+            }
+        }
+        return insns.length;
     }
 }

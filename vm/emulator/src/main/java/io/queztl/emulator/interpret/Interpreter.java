@@ -53,8 +53,8 @@ public final class Interpreter {
     private int patience = PATIENCE;
     private boolean busy;
 
-    /** Breakpoints of the debugger. */
-    private volatile long[] breakpoints = new long[0];
+    /** The traps that MOV SS holds back over the instruction that {@link #step} runs. */
+    private long heldTraps;
 
     private volatile boolean singleStep;
     private long steppingOver = -1;
@@ -103,7 +103,8 @@ public final class Interpreter {
 
     /** See {@link io.queztl.machine.cpu.Vcpu#breakpoints}. */
     public void breakpoints(long[] addresses) {
-        breakpoints = addresses.clone();
+        c.breakpoints = addresses.clone();
+        DebugRegisters.changed(c);
     }
 
     /**
@@ -182,8 +183,15 @@ public final class Interpreter {
                         return exit;
                     }
                 }
-                if (nativeCpu != null && isNative()) {
-                    runNatively(nativeCpu);
+                if (c.attention != 0) {
+                    // Traps and interrupts come before a fault of the next fetch (SDM volume 3,
+                    // 6.9).
+                    continue;
+                }
+                if (DebugRegisters.enabled(c)) {
+                    debuggedBlocks();
+                } else if (nativeCpu != null && isNative()) {
+                    nativeCpu.run();
                 } else {
                     blocks();
                 }
@@ -206,14 +214,6 @@ public final class Interpreter {
 
     private boolean isNative() {
         return c.prefersNative && c.cpl == 3;
-    }
-
-    private void runNatively(NativeCpu natively) {
-        if (breakpoints.length != 0) {
-            c.prefersNative = false;
-        } else if (c.attention == 0) {
-            natively.run();
-        }
     }
 
     /** Finishes the exits from native mode. */
@@ -283,7 +283,7 @@ public final class Interpreter {
         if (faulted) {
             deliver();
         }
-        while (c.attention == 0 && !atBreakpoint) {
+        while (c.attention == 0) {
             try {
                 if (blocks(true, rip, stack)) {
                     return true;
@@ -310,30 +310,26 @@ public final class Interpreter {
         }
         Block b = find();
         int generation = c.mem.fetchGeneration;
-        boolean watch = breakpoints.length != 0;
+
         while (c.attention == 0) {
             long start = c.rip;
             if (nested && start == stopRip && Long.compareUnsigned(c.r[Cpu.RSP], stack) > 0) {
                 return true;
             }
-            if (watch && holdsBreakpoint(b, start)) {
-                atBreakpoint = true;
-                return false;
-            }
             RegionEntry entry = b.entry;
             // Regions call semantics, without a look at who wants to know of them.
-            if (entry != null
-                    && !watch
-                    && !c.passing
-                    && c.guest == null
-                    && enter(b, entry, start)) {
+            if (entry != null && !c.passing && c.guest == null && enter(b, entry, start)) {
+
+                if (c.attention != 0) {
+                    return false;
+                }
                 b = find();
                 generation = c.mem.fetchGeneration;
                 continue;
             }
             HostEntry host = b.host;
-            if (host != null && !watch && runHostCode(b, host)) {
-                if (isNative()) {
+            if (host != null && runHostCode(b, host)) {
+                if (c.attention != 0 || isNative()) {
                     return false;
                 }
                 b = find();
@@ -348,7 +344,7 @@ public final class Interpreter {
             }
             c.passing = false;
             run(b, start);
-            if (isNative()) {
+            if (c.attention != 0 || isNative()) {
                 return false;
             }
             long rip = c.rip;
@@ -382,6 +378,43 @@ public final class Interpreter {
             }
         }
         return false;
+    }
+
+    /**
+     * Runs blocks while there are breakpoints or watchpoints. Machine code finds their pages in no
+     * TLB, and so leaves them to the interpreter. Bytecode cannot stop behind an access, and is not
+     * used.
+     */
+    private void debuggedBlocks() {
+        Cpu c = this.c;
+        c.depth = 0;
+        c.prefersNative = false;
+        while (c.attention == 0 && DebugRegisters.enabled(c)) {
+            long start = c.rip;
+            long linear = linearRip();
+            // A breakpoint in DR7 comes before a fault of its instruction's fetch.
+            Block b = DebugRegisters.instruction(c, linear) == 0 ? find() : null;
+            if (b == null || DebugRegisters.breaksIn(c, linear, b.bytes)) {
+                atBreakpoint = true;
+                return;
+            }
+            if (hostCpu != null
+                    && lockStep == null
+                    && !DebugRegisters.breaksInPage(c, linear)
+                    && !DebugRegisters.breaksInPage(c, linear + b.bytes - 1)) {
+                if (b.host == null && ++b.count == threshold) {
+                    hot(b, start);
+                }
+                if (b.host instanceof HostEntry host && runHostCode(b, host)) {
+                    continue;
+                }
+            }
+            run(b, start, DebugRegisters.mayTrap(c));
+        }
+    }
+
+    private long linearRip() {
+        return c.effectiveBase[Cpu.CS] + c.rip & (c.mode64 ? -1 : 0xffff_ffffL);
     }
 
     private void hot(Block b, long start) {
@@ -460,30 +493,28 @@ public final class Interpreter {
 
     /** Delivers the fault that translated code ended with. */
     private void deliver() {
-        GuestException e = c.lastFault();
-        Insn i = Objects.requireNonNull(c.faulted);
-        Delivery.exception(c, vector(c, i, e.vector), e.errorCode);
+        deliver(Objects.requireNonNull(c.faulted));
     }
 
-    private boolean holdsBreakpoint(Block b, long start) {
-        long linear = c.effectiveBase[Cpu.CS] + start;
-        for (long s : breakpoints) {
-            if (Long.compareUnsigned(s - linear, b.bytes) < 0) {
-                return true;
-            }
-        }
-        return false;
+    private void deliver(Insn faulted) {
+        GuestException e = c.lastFault();
+        DebugRegisters.forgetHits(c, heldTraps);
+        Delivery.exception(c, vector(c, faulted, e.vector), e.errorCode);
     }
 
     /** Runs one block from its start at RIP {@code start}. */
     private void run(Block b, long start) {
+        run(b, start, false);
+    }
+
+    private void run(Block b, long start, boolean mayTrap) {
         Cpu c = this.c;
         c.r[Cpu.BLOCK_RIP] = start;
         c.rip = start + b.bytes & c.ripMask;
         if (c.cpl == 3) {
             c.counters.userInstructions += b.decoded.length;
         }
-        int done = BlockLoop.run(c, b);
+        int done = mayTrap ? BlockLoop.runUntilTrap(c, b) : BlockLoop.run(c, b);
         if (done >= BlockLoop.FAULTED) {
             ended(b, start, done);
             return;
@@ -501,8 +532,7 @@ public final class Interpreter {
         Insn i = b.decoded[done];
         c.rip = start + i.offset & c.ripMask;
         if ((how & BlockLoop.FAULTED) != 0) {
-            GuestException e = c.lastFault();
-            Delivery.exception(c, vector(c, i, e.vector), e.errorCode);
+            deliver(i);
         }
     }
 
@@ -613,6 +643,9 @@ public final class Interpreter {
         if ((a & Cpu.ATTENTION_CODE) != 0) {
             c.unattend(Cpu.ATTENTION_CODE);
         }
+        if (c.watched instanceof Watchpoint watched) {
+            return stopAt(watched);
+        }
         if ((a & Cpu.ATTENTION_KICK) != 0) {
             if (!isOutOfGuests()) {
                 return step();
@@ -626,6 +659,9 @@ public final class Interpreter {
         }
         if (c.waitForSipi) {
             return HALTED;
+        }
+        if ((a & Cpu.ATTENTION_SECOND_NMI) != 0 && (c.nmiBlocked || !c.gif)) {
+            c.unattend(Cpu.ATTENTION_SECOND_NMI);
         }
         if (c.pendingDebug != 0 && !c.debugShadow) {
             long hit = c.pendingDebug;
@@ -641,7 +677,7 @@ public final class Interpreter {
         if (!c.interruptShadow) {
             if ((a & Cpu.ATTENTION_NMI) != 0 && !c.nmiBlocked && c.gif) {
                 if (c.guest == null || !c.guest.leaves(c, GuestMode.NMI)) {
-                    c.unattend(Cpu.ATTENTION_NMI);
+                    c.takeNmi();
                     Delivery.nmi(c);
                 }
             }
@@ -654,7 +690,10 @@ public final class Interpreter {
         if (c.halted) {
             return HALTED;
         }
-        if ((isNative() || c.cpl == 3 && hostCpu != null) && !singleStep && !isDebugged()) {
+        if ((isNative() || c.cpl == 3 && hostCpu != null)
+                && !singleStep
+                && !isDebugged()
+                && !DebugRegisters.enabled(c)) {
             // The return from a page fault has set RF, which means nothing without breakpoints.
             c.systemFlags &= ~Flags.RF;
             c.unattend(Cpu.ATTENTION_DEBUG);
@@ -712,8 +751,8 @@ public final class Interpreter {
     /** Runs one instruction with everything that is looked at only around single instructions. */
     private @Nullable VcpuExit step() {
         Cpu c = this.c;
-        long[] stops = breakpoints;
-        long linear = c.effectiveBase[Cpu.CS] + c.rip & (c.mode64 ? -1 : 0xffff_ffffL);
+        long[] stops = c.breakpoints;
+        long linear = linearRip();
         if (stops.length != 0 && steppingOver != c.rip) {
             for (long s : stops) {
                 if (s == linear) {
@@ -742,21 +781,25 @@ public final class Interpreter {
             throw c.gp(0);
         }
         Block b = codeCache.decode(c, workspace, linear, c.mem.fetch(linear), 1);
+        heldTraps = c.pendingDebug;
         run(b, c.rip);
-        // No trap after an instruction that faulted or was an interrupt itself, and none for MOV
-        // SS:
-        // that of the next instruction tells of both.
+        heldTraps = 0;
+        if (linearRip() == linear
+                && repeats(b.decoded[0])
+                && DebugRegisters.instruction(c, linear) != 0) {
+            // The further iterations do not hit the breakpoint again (SDM volume 3, 18.3.1.1).
+            c.rflags(c.rflags() | Flags.RF);
+        }
+        // No trap after an instruction that faulted or was an interrupt itself, and none for
+        // MOV SS: that of the next instruction tells of both.
         if (trap
                 && !c.debugShadow
                 && c.instructions != before
                 && ((c.systemFlags & Flags.TF) != 0 || !entersHandler(b.decoded[0]))) {
             c.pendingDebug |= DebugRegisters.SINGLE_STEP;
         }
-        Watchpoint watched = c.watched;
-        if (watched != null) {
-            c.watched = null;
-            stoppedAtBreakpoint = true;
-            return new VcpuExit.Watched(watched);
+        if (c.watched instanceof Watchpoint watched) {
+            return stopAt(watched);
         }
         if (singleStep) {
             stoppedAtBreakpoint = true;
@@ -768,15 +811,22 @@ public final class Interpreter {
         return null;
     }
 
+    private VcpuExit stopAt(Watchpoint watched) {
+        c.watched = null;
+        stoppedAtBreakpoint = true;
+        return new VcpuExit.Watched(watched);
+    }
+
     /** Whether the guest's own state, apart from RF, calls for single instructions. */
     private boolean isDebugged() {
-        return (c.systemFlags & Flags.TF) != 0
-                || c.pendingDebug != 0
-                || c.interruptShadow
-                || DebugRegisters.enabled(c);
+        return (c.systemFlags & Flags.TF) != 0 || c.pendingDebug != 0 || c.interruptShadow;
     }
 
     private static boolean entersHandler(Insn i) {
         return i.row.mnemonic.startsWith("INT") || i.row.mnemonic.equals("SYSCALL");
+    }
+
+    private static boolean repeats(Insn i) {
+        return i.row.semantics.startsWith("Strings.") || i.row.semantics.startsWith("InOut.");
     }
 }

@@ -21,6 +21,7 @@ import java.util.concurrent.atomic.AtomicInteger;
  *       0x80   ymm0 … ymm15
  *      0x280   x87 state, as FXSAVE has it; where its last instruction was
  *      0x500   counters; what a {@link Refill} needs to know of guest RAM
+ *      0x580   marks of pages with breakpoints and watchpoints
  *      0x600   marks of {@link LargePages}
  *     0x1000   TLB of reads: 4,096 × (page, distance to it in the host)
  *    0x11000   TLB of writes
@@ -149,6 +150,9 @@ public final class Frame {
 
     /** CR2. */
     static final int FAULT_ADDRESS = 0x568;
+
+    /** A byte for each value of a page number's low bits: a {@link Refill} fails unless it is 0. */
+    static final int DEBUGGED_PAGES = 0x580, DEBUGGED_MARKS = 128;
 
     /** The two tables of {@link LargePages}. */
     static final int HUGE_PAGES = 0x600, LARGE_PAGES = 0x800;
@@ -288,6 +292,16 @@ public final class Frame {
         HOST.putLong(address + HOST_RAM, guest.ram().address());
         HOST.putLong(address + CODE_PAGES, codePages.address());
         HOST.putLong(address + ADDRESS_BITS, (1L << 52) - PAGE);
+    }
+
+    /** Leaves the misses of a page, and of some others, to the MMU; for all frames of the vCPU. */
+    public void forbidRefill(long linear) {
+        HOST.putByte(address + DEBUGGED_PAGES + (linear >>> 12 & DEBUGGED_MARKS - 1), (byte) 1);
+    }
+
+    /** Undoes each {@link #forbidRefill}. */
+    public void allowRefills() {
+        memory.asSlice(BELOW + DEBUGGED_PAGES, DEBUGGED_MARKS).fill((byte) 0);
     }
 
     /** Returns the offset of the further data of the TLB at an offset. */

@@ -131,6 +131,12 @@ final class Refill {
      * Keeps the last entry in rdx, its address in rdi, the AND of all in esi, and their OR in r8.
      */
     private void walk() {
+        a.registers(LOAD, 4, RDX, RAX);
+        shift(RIGHT, RDX, 12);
+        a.immediate(AND_WITH, 4, RDX, Frame.DEBUGGED_MARKS - 1);
+        a.memory(0x80, 1, 7, RSP, RDX, 0, FRAME + Frame.DEBUGGED_PAGES); // cmp byte [...], 0
+        a.int8(0);
+        a.jumpIf(NOT_EQUAL, miss);
         a.registers(LOAD, 8, RDX, RAX);
         shift(LEFT, RDX, 16);
         shift(RIGHT_SIGNED, RDX, 16);

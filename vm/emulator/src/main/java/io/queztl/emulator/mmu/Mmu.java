@@ -173,7 +173,6 @@ public final class Mmu {
                 && journal == null
                 && !stage.hasAbsentPages()
                 && c.remote == null
-                && !DebugRegisters.enabled(c)
                 && !countsPages();
     }
 
@@ -250,6 +249,15 @@ public final class Mmu {
         NativeCpu natively = c.nativeCpu;
         if (natively != null) {
             natively.flush();
+        }
+    }
+
+    /** Takes the pages with breakpoints and watchpoints out of the TLBs, and keeps them out. */
+    public void debuggedPagesChanged() {
+        flushAll();
+        if (own.frames[Translations.USER] instanceof Frame frame) {
+            frame.allowRefills();
+            DebugRegisters.forEachPage(c, frame::forbidRefill);
         }
     }
 
@@ -573,7 +581,9 @@ public final class Mmu {
      * @return the guest-physical address, or -1
      */
     public long writeToCode(long va) {
-        if (journal != null || context == Translations.USER_ALIGNED || DebugRegisters.enabled(c)) {
+        if (journal != null
+                || context == Translations.USER_ALIGNED
+                || DebugRegisters.watchesPage(c, va)) {
             return -1;
         }
         long physical = fill(va, PageWalker.WRITE, context);
@@ -711,7 +721,7 @@ public final class Mmu {
         if (page < 0 || k == Translations.USER_ALIGNED) {
             return physical;
         }
-        if (DebugRegisters.enabled(c) && DebugRegisters.watchesPage(c, va)) {
+        if (DebugRegisters.mayTrap(c) && DebugRegisters.watchesPage(c, va)) {
             return physical;
         }
         long tag = va & PAGE;
@@ -752,7 +762,7 @@ public final class Mmu {
             return value;
         }
         long physical = fill(va, PageWalker.READ, k);
-        if (DebugRegisters.enabled(c)) {
+        if (DebugRegisters.mayTrap(c)) {
             DebugRegisters.data(c, va, size, false);
         }
         long page = stage.ramPage(physical);
@@ -776,7 +786,7 @@ public final class Mmu {
             return code;
         }
         long physical = fill(va, PageWalker.WRITE, k);
-        if (DebugRegisters.enabled(c)) {
+        if (DebugRegisters.mayTrap(c)) {
             DebugRegisters.data(c, va, size, true);
         }
         long page = stage.ramPage(physical);
@@ -839,6 +849,9 @@ public final class Mmu {
         long physical = walker.walk(linear, PageWalker.FETCH, k == 0, false);
         if (c.shared.unseenWrites) {
             c.shared.codeCache.check(physical);
+        }
+        if (DebugRegisters.breaksInPage(c, linear)) {
+            return physical;
         }
         long tag = linear & PAGE;
         now.fetches[k].set(x, tag, (physical & PAGE) - tag, walker.global, walker.pageShift);

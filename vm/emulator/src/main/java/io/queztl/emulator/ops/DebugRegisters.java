@@ -4,6 +4,7 @@ import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.cpu.GuestException;
 import io.queztl.emulator.decode.Insn;
 import io.queztl.machine.cpu.Watchpoint;
+import java.util.function.LongConsumer;
 
 /** DR0–DR7 and the breakpoints they set (SDM volume 3, 18.2). */
 public final class DebugRegisters {
@@ -23,6 +24,8 @@ public final class DebugRegisters {
 
     /** Kinds of breakpoint in DR7.R/W. */
     private static final int EXECUTE = 0, WRITE = 1, IO = 2;
+
+    private static final int PAGE_BYTES = 4096;
 
     private DebugRegisters() {}
 
@@ -66,12 +69,14 @@ public final class DebugRegisters {
             value = n == 6 ? value & DR6_WRITABLE | DR6_ONES : value & DR7_WRITABLE | DR7_ONES;
         }
         c.dr[n] = value;
-        changed(c);
+        if (n != 6) {
+            changed(c);
+        }
     }
 
-    /** To be called after DR0–DR7 changed other than by MOV. */
+    /** To be called after DR0–DR7 changed other than by MOV, or a debugger's addresses. */
     public static void changed(Cpu c) {
-        c.mem.flushAll();
+        c.mem.debuggedPagesChanged();
         if (enabled(c)) {
             c.attend(Cpu.ATTENTION_DEBUG);
         }
@@ -91,12 +96,57 @@ public final class DebugRegisters {
         return code == 2 ? 8 : code + 1;
     }
 
-    /**
-     * True if any breakpoint is enabled, or a debugger watches something: instructions must run one
-     * at a time.
-     */
+    /** True if the guest or a debugger has any breakpoint or watchpoint. */
     public static boolean enabled(Cpu c) {
+        return mayTrap(c) || c.breakpoints.length != 0;
+    }
+
+    /** False if no access to memory or to a port can cause a trap. */
+    public static boolean mayTrap(Cpu c) {
         return (c.dr[7] & 0xff) != 0 || c.watchpoints.length != 0;
+    }
+
+    /** Passes on an address in each page that has a breakpoint or watchpoint. */
+    public static void forEachPage(Cpu c, LongConsumer action) {
+        for (int n = 0; n < 4; n++) {
+            if (enabled(c.dr[7], n)) {
+                action.accept(c.dr[n]);
+            }
+        }
+        for (long address : c.breakpoints) {
+            action.accept(address);
+        }
+        for (Watchpoint w : c.watchpoints) {
+            for (long at = 0; at < w.bytes(); at += PAGE_BYTES) {
+                action.accept(w.address() + at);
+            }
+            action.accept(w.address() + w.bytes() - 1);
+        }
+    }
+
+    /**
+     * True if the guest or a debugger has an instruction breakpoint in a range of linear addresses.
+     */
+    public static boolean breaksIn(Cpu c, long linear, int bytes) {
+        long dr7 = c.dr[7];
+        for (int n = 0; n < 4; n++) {
+            if (enabled(dr7, n)
+                    && kind(dr7, n) == EXECUTE
+                    && Long.compareUnsigned(c.dr[n] - linear, bytes) < 0) {
+                return true;
+            }
+        }
+        for (long address : c.breakpoints) {
+            if (Long.compareUnsigned(address - linear, bytes) < 0) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** As {@link #breaksIn}, for the page of an address. */
+    public static boolean breaksInPage(Cpu c, long linear) {
+        return enabled(c) && breaksIn(c, linear & -PAGE_BYTES, PAGE_BYTES);
     }
 
     /** DR6 bits of the instruction breakpoints at this linear address; 0 for none. */
@@ -145,6 +195,7 @@ public final class DebugRegisters {
         for (Watchpoint w : c.watchpoints) {
             if (w.covers(linear, size, write)) {
                 c.watched = w;
+                c.attend(Cpu.ATTENTION_DEBUG);
             }
         }
     }
@@ -169,6 +220,16 @@ public final class DebugRegisters {
             c.pendingDebug |= 1L << n;
             c.attend(Cpu.ATTENTION_DEBUG);
         }
+    }
+
+    /**
+     * Drops the hits of an instruction that has faulted; it makes them again when it is restarted.
+     *
+     * @param held those of the instruction before, which stay
+     */
+    public static void forgetHits(Cpu c, long held) {
+        c.pendingDebug &= held | ~BREAKPOINTS;
+        c.watched = null;
     }
 
     /** Puts what is pending into DR6: a #DB that was delivered just now tells of it. */

@@ -86,6 +86,7 @@ public final class MsrAccess {
     /** Puts the MSRs that are plain storage into their state after power-on. */
     static void powerOn(Cpu c) {
         c.msrs.others.putAll(STORAGE);
+        c.msrs.others.put(MCG_CAP, MCG_CAPABILITIES);
         // Write-back everywhere, as firmware would leave it.
         c.msrs.others.put(MTRR_DEFAULT_TYPE, 0x806L);
         if (c.cpuid.has(CpuTrait.ARCH_CAPABILITIES)) {
@@ -150,7 +151,7 @@ public final class MsrAccess {
             case TSC_AUX -> c.msrs.tscAux;
             case KvmClock.SYSTEM_TIME, KvmClock.WALL_CLOCK -> c.msrs.others.getOrDefault(msr, 0L);
             default -> {
-                if (countsNothing(msr) || isEmptyOnIntel(c, msr)) {
+                if (countsNothing(msr) || isBankOfKvm(c, msr) || isEmptyOnIntel(c, msr)) {
                     yield 0;
                 }
                 if (!isStored(c, msr)) {
@@ -164,13 +165,20 @@ public final class MsrAccess {
     /**
      * The performance counters that every AMD64 CPU has, and the addresses of machine checks as the
      * Pentium had them. They read as 0 whatever is written, by which kernels see that nothing
-     * counts. So does the one bank of machine checks that a guest has seen which began under KVM.
+     * counts.
      */
     private static boolean countsNothing(int msr) {
-        return msr >= PERFORMANCE && msr < PERFORMANCE + 8
-                || msr == 0
-                || msr == 1
-                || msr >= MACHINE_CHECK_BANK && msr < MACHINE_CHECK_BANK + 4;
+        return msr >= PERFORMANCE && msr < PERFORMANCE + 8 || msr == 0 || msr == 1;
+    }
+
+    /**
+     * KVM has one bank of machine checks, which reads as 0 here. Only a state with MCG_CAP is
+     * certain not to have been under KVM.
+     */
+    private static boolean isBankOfKvm(Cpu c, int msr) {
+        return msr >= MACHINE_CHECK_BANK
+                && msr < MACHINE_CHECK_BANK + 4
+                && !c.msrs.others.containsKey(MCG_CAP);
     }
 
     /**
@@ -228,7 +236,7 @@ public final class MsrAccess {
                 KvmClock.update(c);
             }
             case APIC_BASE -> {
-                boolean ok = c.interrupts.apicBase(value);
+                boolean ok = value >>> c.cpuid.physicalBits() == 0 && c.interrupts.apicBase(value);
                 c.mem.flushAll();
                 c.attend(Cpu.ATTENTION_INTERRUPT);
                 return ok;
@@ -299,6 +307,7 @@ public final class MsrAccess {
             }
             default -> {
                 if (countsNothing(msr)
+                        || isBankOfKvm(c, msr)
                         || isEmptyOnIntel(c, msr)
                         || SpeculationMsrs.write(c, msr, value)) {
                     return true;
@@ -415,6 +424,7 @@ public final class MsrAccess {
                 default -> {
                     int msr = e.getKey();
                     if (isStored(c, msr)
+                            || msr == MCG_CAP
                             || msr == KvmClock.SYSTEM_TIME
                             || msr == KvmClock.WALL_CLOCK) {
                         c.msrs.others.put(msr, value);

@@ -274,6 +274,22 @@ class LocalApicTest {
     }
 
     @Test
+    void oneShotTimer_endedBeforeTheHostsTimerRuns_doesNotBecomePeriodic() {
+        LocalApic apic = enabled(0);
+        apic.writeRegister(LVT_TIMER, 4, 0xec);
+        apic.writeRegister(INITIAL_COUNT, 4, 500_000); // 1 ms
+        timers.skip(999_999);
+        assertThat(apic.readRegister(CURRENT_COUNT, 4)).isOne();
+        timers.skip(1);
+        apic.writeRegister(LVT_TIMER, 4, 0x20000 | 0x30);
+        assertThat(apic.readRegister(CURRENT_COUNT, 4)).isZero();
+        assertThat(apic.acknowledge()).isEqualTo(0xec);
+        end(apic);
+        timers.advance(10_000_000);
+        assertThat(apic.pending()).isFalse();
+    }
+
+    @Test
     void periodicTimer_repeatsAndCatchesUpByOne() {
         LocalApic apic = enabled(0);
         apic.writeRegister(DIVIDE, 4, 0x3); // by 16

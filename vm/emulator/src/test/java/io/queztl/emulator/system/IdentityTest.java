@@ -6,6 +6,7 @@ import io.queztl.emulator.ExecutionMode;
 import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.cpu.CpuidTable;
 import io.queztl.emulator.cpu.StateCodec;
+import io.queztl.emulator.ops.MsrAccess;
 import io.queztl.machine.cpu.CpuIdentity;
 import io.queztl.machine.cpu.CpuState;
 import io.queztl.machine.cpu.CpuTrait;
@@ -107,6 +108,26 @@ class IdentityTest {
         try (Guest g = guest(CpuIdentity.SOFTWARE)) {
             g.code(Guest.CODE, "0f34");
             assertThat(g.runToHandler()).isEqualTo(UD);
+        }
+    }
+
+    @Test
+    void machineCheckBank_answersOnlyAGuestFromKvm() {
+        try (Guest g = guest(CpuIdentity.SOFTWARE)) {
+            assertThat(access(g, READ, 0x400, 0)).isEqualTo(GP);
+            assertThat(access(g, WRITE, 0x403, 0)).isEqualTo(GP);
+            TreeMap<Integer, Long> ofKvm = new TreeMap<>(StateCodec.save(g.cpu).msrs());
+            ofKvm.remove(0x179);
+            MsrAccess.restore(g.cpu, ofKvm);
+            assertThat(access(g, READ, 0x401, 0)).isEqualTo(-1);
+        }
+    }
+
+    @Test
+    void apicBase_beyondTheAddressWidth_faults() {
+        try (Guest g = guest(CpuIdentity.SOFTWARE.withPhysicalBits(39))) {
+            assertThat(access(g, WRITE, 0x1b, 0xfee0_0900L | 1L << 39)).isEqualTo(GP);
+            assertThat(access(g, WRITE, 0x1b, 0xfee0_0900L | 1L << 38)).isEqualTo(-1);
         }
     }
 }

@@ -17,4 +17,9 @@ final class TestInterrupts extends QuietInterrupts {
         vector = -1;
         return v;
     }
+
+    @Override
+    public boolean apicBase(long value) {
+        return true;
+    }
 }
