@@ -43,6 +43,7 @@ final class Appliance {
     private final Home home;
     private final Access access;
     private final NodeLog log;
+    private final KvmStatus kvm;
     private volatile String state = "starting";
     private volatile Seed seed = Seed.EMPTY;
     private String written = "";
@@ -52,6 +53,7 @@ final class Appliance {
         this.home = home;
         this.access = access;
         this.log = log;
+        kvm = new KvmStatus(home);
     }
 
     /** Returns null unless {@code QUEZTL_APPLIANCE} names the root of an appliance's files. */
@@ -168,11 +170,7 @@ final class Appliance {
                 && access.loginCode().offer() instanceof Secret code) {
             line.accept("Login code", code.reveal());
         }
-        line.accept(
-                "KVM",
-                Files.isWritable(Path.of("/dev/kvm"))
-                        ? "yes"
-                        : "no, so guests are slow; enable VT-x or SVM in the firmware");
+        line.accept("KVM", kvm.text());
         line.accept("State", state);
         if (!written.contentEquals(text)) {
             DurableFiles.writeUnsynced(root.resolve("run/queztl/status"), text.toString());

@@ -17,6 +17,7 @@ import io.queztl.devices.net.PortNetwork;
 import io.queztl.images.disk.Images;
 import io.queztl.linux.DescriptorSocket;
 import io.queztl.linux.Log;
+import io.queztl.runner.cpu.HostKvm;
 import io.queztl.runner.gpu.GpuLender;
 import io.queztl.runner.migration.IncomingMigration;
 import io.queztl.runner.migration.MigrationControl;
@@ -62,6 +63,9 @@ public final class RunnerMain {
         Home home = new Home(System.getenv());
         ProcessLog.readLevel(home);
         ProcessLog.ofService(null);
+        if (System.getProperty(QueztlProgram.KVM_TEST) != null) {
+            System.exit(HostKvm.of(home).trouble() == null ? 0 : 1);
+        }
         if (System.getProperty(QueztlProgram.VM_NODE) != null) {
             System.exit(NodeProcess.run(home, System.in, System.out));
         }

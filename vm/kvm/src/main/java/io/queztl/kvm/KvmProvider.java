@@ -40,7 +40,9 @@ public final class KvmProvider implements AcceleratorProvider {
         if (failure == null) {
             return new Finding(Fitness.RELIABLE, true, "KVM has passed its self-test.");
         }
-        if (failure.step() == SelfTest.Step.SYSTEM_CALL && !failure.timedOut()) {
+        if (failure.step() == SelfTest.Step.SYSTEM_CALL
+                && !failure.timedOut()
+                && failure.error() == null) {
             return new Finding(
                     Fitness.UNUSABLE,
                     true,
@@ -49,10 +51,13 @@ public final class KvmProvider implements AcceleratorProvider {
         return new Finding(
                 failure.step() == SelfTest.Step.SYSTEM_CALL ? Fitness.UNUSABLE : Fitness.DOUBTFUL,
                 !failure.timedOut(),
-                "KVM's self-test has %s at %s."
+                "KVM's self-test has %s at %s%s."
                         .formatted(
                                 failure.timedOut() ? "timed out" : "failed",
-                                failure.step().subject));
+                                failure.step().subject,
+                                failure.error() instanceof String error
+                                        ? ": " + error.replaceFirst("[.]$", "")
+                                        : ""));
     }
 
     @Override

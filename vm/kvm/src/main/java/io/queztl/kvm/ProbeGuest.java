@@ -1,8 +1,10 @@
 package io.queztl.kvm;
 
+import io.queztl.linux.LinuxException;
 import io.queztl.machine.bus.Bus;
 import io.queztl.machine.bus.BusDevice;
 import io.queztl.machine.cpu.Accelerator;
+import io.queztl.machine.cpu.AcceleratorException;
 import io.queztl.machine.cpu.ControlRegisters;
 import io.queztl.machine.cpu.CpuModel;
 import io.queztl.machine.cpu.CpuState;
@@ -25,6 +27,7 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -79,6 +82,7 @@ final class ProbeGuest implements AutoCloseable {
     final VmCpus cpus;
 
     private final Duration patience;
+    private final Consumer<String> errors;
     private final List<Thread> threads = new ArrayList<>();
     private volatile boolean stopping;
     private volatile boolean ended;
@@ -88,9 +92,17 @@ final class ProbeGuest implements AutoCloseable {
      * Creates the VM.
      *
      * @param patience how long each wait may take
+     * @param errors receives the accelerator's reason if a vCPU cannot continue, on that vCPU's
+     *     thread
      */
     ProbeGuest(
-            Accelerator accelerator, CpuModel model, int count, Timers timers, Duration patience) {
+            Accelerator accelerator,
+            CpuModel model,
+            int count,
+            Timers timers,
+            Duration patience,
+            Consumer<String> errors) {
+        this.errors = errors;
         this.patience = patience;
         long top = 1L << model.identity().physicalBits();
         top = top == 1L << 40 ? HYPERTRANSPORT : top;
@@ -207,10 +219,15 @@ final class ProbeGuest implements AutoCloseable {
                 VcpuExit exit = vcpu.run();
                 if (exit instanceof VcpuExit.Halted) {
                     LockSupport.parkNanos(POLL_NANOS);
+                } else if (exit instanceof VcpuExit.Failure(String reason)) {
+                    errors.accept(reason);
+                    return;
                 } else if (!(exit instanceof VcpuExit.Kicked)) {
                     return;
                 }
             }
+        } catch (LinuxException | AcceleratorException e) {
+            errors.accept(String.valueOf(e.getMessage()));
         } finally {
             ended = true;
         }

@@ -50,8 +50,9 @@ final class SelfTest {
      * The first step that has failed.
      *
      * @param timedOut whether it did not end, which a busy host may have caused
+     * @param error the accelerator's own; null if only the guest's result was wrong
      */
-    record Failure(Step step, boolean timedOut) {}
+    record Failure(Step step, boolean timedOut, @Nullable String error) {}
 
     private static final int USER = 0x1100, REAL_MODE = 0x8000, PROTECTED_MODE = 0x8100;
 
@@ -84,6 +85,7 @@ final class SelfTest {
     private final CpuModel model;
     private final Timers timers;
     private final Duration patience;
+    private volatile @Nullable String error;
 
     private SelfTest(Accelerator accelerator, Timers timers, Duration patience) {
         this.accelerator = accelerator;
@@ -105,12 +107,12 @@ final class SelfTest {
             for (Step step : Step.values()) {
                 try {
                     if (!test.passes(step)) {
-                        return new Failure(step, false);
+                        return new Failure(step, false, test.error);
                     }
                 } catch (IllegalArgumentException e) {
-                    return new Failure(step, false); // the accelerator has refused a valid state
+                    return new Failure(step, false, e.getMessage()); // a valid state was refused
                 } catch (TimeoutException e) {
-                    return new Failure(step, true);
+                    return new Failure(step, true, test.error);
                 }
             }
             return null;
@@ -118,7 +120,7 @@ final class SelfTest {
     }
 
     private ProbeGuest guest(int cpus) {
-        return new ProbeGuest(accelerator, model, cpus, timers, patience);
+        return new ProbeGuest(accelerator, model, cpus, timers, patience, reason -> error = reason);
     }
 
     private boolean passes(Step step) throws TimeoutException {

@@ -32,6 +32,8 @@ record FaultyAccelerator(Fault fault) implements Accelerator {
         UNPRIVILEGED_SYSTEM_CALL(SelfTest.Step.SYSTEM_CALL),
         /** KVM writes to the hypercall, as it does for the other vendor's. */
         REWRITTEN_HYPERCALL(SelfTest.Step.HYPERCALL),
+        FAILED_ENTRY(SelfTest.Step.SYSTEM_CALL),
+        REFUSED_STATE(SelfTest.Step.SYSTEM_CALL),
         NARROW_ADDRESSES(SelfTest.Step.HIGHEST_ADDRESS),
         LOST_KICK(SelfTest.Step.KICK),
         DEAD_SECOND_CPU(SelfTest.Step.SECOND_CPU),
@@ -106,6 +108,8 @@ record FaultyAccelerator(Fault fault) implements Accelerator {
                                 }
                                 return null;
                             });
+            case FAILED_ENTRY ->
+                    replacing(Vcpu.class, real, "run", _ -> new VcpuExit.Failure("reason 0x7"));
             case DEAD_SECOND_CPU ->
                     real.index() == 0
                             ? real
@@ -137,6 +141,7 @@ record FaultyAccelerator(Fault fault) implements Accelerator {
                             HexFormat.of().parseHex("c605000000000f" + "31c0" + ProbeGuest.REPORT));
                 }
             }
+            case REFUSED_STATE -> throw new IllegalArgumentException("reason 0x7");
             case LOST_VECTORS -> {
                 byte[] image = new byte[xsave.buffer().limit()];
                 xsave.buffer().get(0, image, 0, XsaveLayout.EXTENDED);

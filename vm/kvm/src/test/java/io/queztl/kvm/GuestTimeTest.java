@@ -35,7 +35,12 @@ class GuestTimeTest {
         try (TimerThread timers = new TimerThread(clock);
                 ProbeGuest guest =
                         new ProbeGuest(
-                                kvm, kvm.cpuModel("max"), 1, timers, Duration.ofMinutes(1))) {
+                                kvm,
+                                kvm.cpuModel("max"),
+                                1,
+                                timers,
+                                Duration.ofMinutes(1),
+                                System.err::println)) {
             guest.write(ProbeGuest.CODE, WATCH);
             clock.resume();
             guest.start(ProbeGuest.CODE);

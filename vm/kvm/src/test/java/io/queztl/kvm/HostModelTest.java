@@ -23,7 +23,12 @@ import org.junit.jupiter.api.Test;
 class HostModelTest {
     private static ProbeGuest guest(Accelerator accelerator, String model, Timers timers) {
         return new ProbeGuest(
-                accelerator, accelerator.cpuModel(model), 1, timers, Duration.ofMinutes(1));
+                accelerator,
+                accelerator.cpuModel(model),
+                1,
+                timers,
+                Duration.ofMinutes(1),
+                System.err::println);
     }
 
     @Test

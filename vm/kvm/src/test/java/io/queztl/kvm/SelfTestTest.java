@@ -57,4 +57,11 @@ class SelfTestTest {
         assertThat(finding.fitness()).isNotEqualTo(AcceleratorProvider.Fitness.RELIABLE);
         assertThat(finding.lasting()).isEqualTo(!failure.timedOut());
     }
+
+    @ParameterizedTest
+    @EnumSource(names = {"FAILED_ENTRY", "REFUSED_STATE"})
+    void errorOfKvm_isReported(FaultyAccelerator.Fault fault) {
+        assertThat(KvmProvider.finding(failure(fault, PATIENT)).explanation())
+                .isEqualTo("KVM's self-test has failed at a system call: reason 0x7.");
+    }
 }

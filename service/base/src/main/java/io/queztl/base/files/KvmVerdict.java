@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** The file in which runners cache the result of KVM's self-test, for processes that run no VM. */
 public final class KvmVerdict {
@@ -21,13 +22,31 @@ public final class KvmVerdict {
 
     /** Whether a test since the host's boot has found that KVM runs no kernel. */
     public static boolean isUnusable(Home home) {
+        List<String> lines = sinceBoot(home);
+        return !lines.isEmpty() && lines.subList(1, 3).equals(List.of("UNUSABLE", "true"));
+    }
+
+    /** Whether KVM has been tested since the host's boot. */
+    public static boolean exists(Home home) {
+        return !sinceBoot(home).isEmpty();
+    }
+
+    /**
+     * Returns the sentence on why VMs avoid KVM by default; null unless a test has found a reason.
+     */
+    public static @Nullable String trouble(Home home) {
+        List<String> lines = sinceBoot(home);
+        return lines.isEmpty() || lines.get(1).equals("RELIABLE") ? null : lines.get(3);
+    }
+
+    private static List<String> sinceBoot(Home home) {
         try {
             List<String> lines = Files.readAllLines(file(home));
-            return lines.size() == 4
-                    && lines.getFirst().startsWith(BootClock.bootId())
-                    && lines.subList(1, 3).equals(List.of("UNUSABLE", "true"));
+            return lines.size() == 4 && lines.getFirst().startsWith(BootClock.bootId())
+                    ? lines
+                    : List.of();
         } catch (IOException | CommandException e) {
-            return false;
+            return List.of();
         }
     }
 }

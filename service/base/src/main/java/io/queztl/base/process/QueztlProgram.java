@@ -27,6 +27,9 @@ public final class QueztlProgram {
     /** The system property of a runner that is one node of another member's VM. */
     public static final String VM_NODE = "queztl.vmNode";
 
+    /** The system property of a runner that only tests KVM. */
+    public static final String KVM_TEST = "queztl.kvmTest";
+
     private static final String MAIN = "io.queztl.cli.Main";
     private static final String RUNNER = "io.queztl.runner.RunnerMain";
 
@@ -116,6 +119,13 @@ public final class QueztlProgram {
     public static ProcessBuilder vmNode(Home home) {
         ProcessBuilder builder = runner(home);
         builder.command().add(1, "-D" + VM_NODE + "=true");
+        return builder;
+    }
+
+    /** Returns a runner without a VM, which caches the result of KVM's self-test and exits. */
+    public static ProcessBuilder kvmTest(Home home) {
+        ProcessBuilder builder = runner(home);
+        builder.command().add(1, "-D" + KVM_TEST + "=true");
         return builder;
     }
 
