@@ -149,10 +149,9 @@ final class Cpuid {
     /**
      * Checks the CPU of a guest that began elsewhere.
      *
-     * @param cpus the number of its vCPUs
      * @throws IllegalArgumentException if the guest would crash on this host
      */
-    void check(CpuState state, int cpus) {
+    void check(CpuState state) {
         String lack = CpuNeeds.of(state).lack(KvmAccelerator.NAME, features(), identity);
         if (lack != null) {
             throw new IllegalArgumentException(lack);
@@ -163,11 +162,6 @@ final class Cpuid {
                         > Math.max(CpuModel.PHYSICAL_BITS, hostModel().identity().physicalBits())) {
             throw new IllegalArgumentException(
                     "the guest has booted with '--cpu host' on a CPU with other vector state or wider addresses; use a host with that CPU");
-        }
-        if (guest.kicks() && cpus > 1 && guest.isAmd() != identity.isAmd()) {
-            throw new IllegalArgumentException(
-                    "the guest has seen a CPU from %s, whose hypercalls fault on this host's from %s; use the software CPU"
-                            .formatted(guest.vendor(), identity.vendor()));
         }
     }
 

@@ -53,7 +53,7 @@ final class KvmAccelerator implements Accelerator {
         }
         Set<Feature> features = EnumSet.copyOf(portable);
         features.retainAll(cpuid.features());
-        models = CpuModel.of(features).stream().map(model -> model.with(cpuid.identity())).toList();
+        models = CpuModel.of(features, cpuid.identity());
     }
 
     /**

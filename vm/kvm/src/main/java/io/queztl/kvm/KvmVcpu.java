@@ -326,7 +326,7 @@ final class KvmVcpu implements Vcpu {
         asked = false;
         try (Arena local = Arena.ofConfined()) {
             if (!state.cpuid().equals(cpuid)) {
-                vm.cpuid().check(state, vm.parameters().cpus());
+                vm.cpuid().check(state);
                 cpuid(state.cpuid());
             }
             Registers registers = new Registers(file, local);

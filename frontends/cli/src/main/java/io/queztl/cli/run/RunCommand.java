@@ -182,7 +182,7 @@ public final class RunCommand implements Callable<Integer> {
             names = "--cpu",
             paramLabel = "MODEL",
             description =
-                    "CPU model (default: ${DEFAULT-VALUE}; 'host' needs KVM); append ',-FEATURE' to hide a feature, or ',+svm' to run KVM in the guest")
+                    "CPU model (default: ${DEFAULT-VALUE}; 'host' needs KVM; x86-64-v1 to -v3 and 'cluster' move between hosts); append ',-FEATURE' to hide a feature, or ',+svm' to run KVM in the guest")
     private String cpuModel = VmConfig.DEFAULT_CPU_MODEL;
 
     @Option(

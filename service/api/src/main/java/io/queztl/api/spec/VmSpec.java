@@ -5,6 +5,7 @@ import static io.queztl.base.CommandException.usage;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.devices.net.MacAddress;
+import io.queztl.machine.cpu.CpuLevel;
 import io.queztl.vmm.config.BalloonConfig;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
@@ -331,10 +332,12 @@ public record VmSpec(
 
     /**
      * Returns a copy of a saved VM's spec for another accelerator. The vCPUs keep the features that
-     * the guest has seen, so that accelerator need not know the CPU model.
+     * the guest has seen, so that accelerator need not know the CPU model. A level stays, so that a
+     * reboot keeps the guest portable.
      */
     public VmSpec restoredUnder(AcceleratorChoice other) {
-        return toBuilder().cpuModel(VmConfig.DEFAULT_CPU_MODEL).accelerator(other).build();
+        String model = CpuLevel.named(cpuModel) == null ? VmConfig.DEFAULT_CPU_MODEL : cpuModel;
+        return toBuilder().cpuModel(model).accelerator(other).build();
     }
 
     /** Returns a copy with other debug options. */

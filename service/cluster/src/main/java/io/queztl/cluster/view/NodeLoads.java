@@ -47,7 +47,8 @@ public final class NodeLoads {
                                                             && health.problem() != null);
                     reports.add(
                             node.equals(cluster.self()) ? 0 : reports.size(),
-                            new VmOwner.Report(load, report.starting(), report.running()));
+                            new VmOwner.Report(
+                                    load, report.starting(), report.running(), report.cpuModel()));
                 });
         return reports;
     }

@@ -15,6 +15,7 @@ import io.queztl.api.spec.VmSpecJson;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.network.VmNetworking;
 import io.queztl.cluster.scheduler.Demand;
+import io.queztl.cluster.scheduler.NodeLoad;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.VmChange;
 import io.queztl.cluster.state.VmRecord;
@@ -87,10 +88,12 @@ final class OwnVms implements VmOwner {
     public Report report() throws IOException, InterruptedException {
         Map<String, Demand> starting = admission.demands();
         List<VmInfo> running = local.list(false, cluster.scaled(VM_ANSWER));
+        NodeLoad load = LoadMeter.measure(cluster, running, starting);
         return new Report(
-                LoadMeter.measure(cluster, running, starting),
+                load,
                 List.copyOf(starting.keySet()),
-                running.stream().flatMap(vm -> Stream.ofNullable(vm.id())).toList());
+                running.stream().flatMap(vm -> Stream.ofNullable(vm.id())).toList(),
+                CommonCpu.ofThisNode(load.kvm()));
     }
 
     @Override

@@ -65,7 +65,7 @@ final class VmAdmission {
     /** Registers a VM, lets {@code creation} make it, and returns its name. */
     String admit(Request request, Consumer<String> progress, VmRegistry.Creation creation)
             throws IOException, InterruptedException {
-        VmDefinition vm = request.vm().withNode(null);
+        VmDefinition vm = CommonCpu.resolve(cluster, request.vm().withNode(null));
         String requested = vm.spec().name();
         if (requested != null) {
             VmStore.checkName(requested);

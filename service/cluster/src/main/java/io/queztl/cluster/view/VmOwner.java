@@ -25,8 +25,13 @@ public interface VmOwner {
      *
      * @param starting the ids of the new VMs that it counts, although they may not run yet
      * @param running the ids of its persistent VMs that run; empty from a member of state version 1
+     * @param cpuModel the newest named CPU model of its accelerator; null from an earlier version
      */
-    record Report(NodeLoad load, List<String> starting, List<String> running) {}
+    record Report(
+            NodeLoad load,
+            List<String> starting,
+            List<String> running,
+            @Nullable String cpuModel) {}
 
     /** Returns null unless this node has the VM. */
     @Nullable VmPresence presence(String vm);

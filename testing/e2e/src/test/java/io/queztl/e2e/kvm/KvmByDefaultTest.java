@@ -95,20 +95,9 @@ class KvmByDefaultTest {
     @Test
     @LongTest
     void intelGuest_movesToTheSoftwareCpu_andBack() throws Exception {
-        Path source =
-                Files.writeString(
-                        folder.resolve("calls.c"),
-                        "#include <stdio.h>\nint main(void) { return puts(\"32 bits\") < 0; }\n");
-        Tool.run(
-                "gcc",
-                "-m32",
-                "-static",
-                "-o",
-                folder.resolve("calls").toString(),
-                source.toString());
         Map<String, String> parts =
                 KvmHost.onQueztl(job, INTEL)
-                        .with(folder.resolve("calls"), "calls")
+                        .with(programOf32Bits(), "calls")
                         .run(
                                 """
                                 work() { queztl exec $1 sh -c '/calls; grep -m 1 vendor_id /proc/cpuinfo; dmesg | grep -E "MSR|Oops|BUG"'; }
@@ -128,6 +117,48 @@ class KvmByDefaultTest {
         }
         assertThat(parts.get("first")).contains("kvm (it has passed its self-test");
         assertThat(parts.get("second")).containsPattern("\"accelerator\" *: *\"software\"");
+        assertThat(parts.get("third")).contains(" kvm ");
+    }
+
+    private Path programOf32Bits() throws Exception {
+        Path source =
+                Files.writeString(
+                        folder.resolve("calls.c"),
+                        "#include <stdio.h>\nint main(void) { return puts(\"32 bits\") < 0; }\n");
+        Tool.run(
+                "gcc",
+                "-m32",
+                "-static",
+                "-o",
+                folder.resolve("calls").toString(),
+                source.toString());
+        return folder.resolve("calls");
+    }
+
+    @Test
+    @LongTest
+    void namedModelOnAnAmdHost_movesToTheSoftwareCpu_andBack() throws Exception {
+        Map<String, String> parts =
+                KvmHost.onQueztl(job, AMD)
+                        .with(programOf32Bits(), "calls")
+                        .run(
+                                """
+                                work() { queztl exec $1 sh -c '/calls; grep -m 1 vendor_id /proc/cpuinfo; dmesg | grep -E "MSR|Oops|BUG"'; }
+                                queztl run -d -c 2 --cpu x86-64-v3 --agent --name first --exec 'sleep 9999'
+                                queztl cp calls first:/calls
+                                part first; work first; queztl ps
+                                queztl snapshot first one; queztl stop --force first
+                                part second; queztl restore -d --accel software --name second one; work second
+                                queztl snapshot second two; queztl stop --force second
+                                part third; queztl restore -d --accel auto --name third two; work third; queztl ps
+                                queztl stop --force third
+                                """);
+        for (String name : List.of("first", "second", "third")) {
+            assertThat(parts.get(name))
+                    .contains("32 bits\n", "GenuineIntel")
+                    .doesNotContain("MSR", "Oops", "BUG");
+        }
+        assertThat(parts.get("first")).contains(" kvm ");
         assertThat(parts.get("third")).contains(" kvm ");
     }
 

@@ -15,8 +15,8 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Which CPU a guest sees, apart from its instructions. Under KVM it is the host's, since a kernel
- * chooses its mitigations and its hypercall instruction by it.
+ * Which CPU a guest sees, apart from its instructions. Under KVM it is the host's, except in a
+ * {@link CpuLevel}, since a kernel chooses its mitigations and its hypercall instruction by it.
  *
  * @param vendor the twelve characters of CPUID leaf 0
  * @param signature family, model and stepping
@@ -184,7 +184,7 @@ public record CpuIdentity(
         return isAmd(vendor(leaves));
     }
 
-    private static boolean isAmd(String vendor) {
+    static boolean isAmd(String vendor) {
         return vendor.equals(AMD) || vendor.equals("HygonGenuine");
     }
 

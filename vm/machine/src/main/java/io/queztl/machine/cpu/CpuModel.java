@@ -1,7 +1,5 @@
 package io.queztl.machine.cpu;
 
-import static io.queztl.machine.cpu.Feature.*;
-
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.EnumSet;
@@ -9,9 +7,8 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * A CPU that guests can be given: what it has, from which all of CPUID follows. The x86-64-v models
- * have the instructions of the psABI level of that name, whatever else an accelerator has, and in
- * every version.
+ * A CPU that guests can be given: what it has, from which all of CPUID follows. See also {@link
+ * CpuLevel}.
  *
  * @param name as on the command line
  * @param features its instructions
@@ -23,51 +20,6 @@ public record CpuModel(String name, Set<Feature> features, CpuIdentity identity)
      * MiB.
      */
     public static final int PHYSICAL_BITS = 40;
-
-    /** System features, of no concern to applications: every model has those that there are. */
-    private static final Set<Feature> SYSTEM =
-            EnumSet.of(
-                    VME,
-                    DE,
-                    PSE,
-                    TSC,
-                    MSR,
-                    PAE,
-                    MCE,
-                    MCA,
-                    SEP,
-                    MTRR,
-                    PGE,
-                    PAT,
-                    PSE36,
-                    X2APIC,
-                    TSC_DEADLINE,
-                    FSGSBASE,
-                    TSC_ADJUST,
-                    SMEP,
-                    INVPCID,
-                    SMAP,
-                    UMIP,
-                    NX,
-                    PDPE1GB,
-                    RDTSCP,
-                    RDRAND,
-                    RDSEED,
-                    RDPID,
-                    LAHF_LM,
-                    CLFLUSHOPT,
-                    CLWB,
-                    PREFETCHW,
-                    ERMS,
-                    FSRM);
-
-    private static final Set<Feature> V1 =
-            with(SYSTEM, FPU, CX8, CMOV, CLFLUSH, MMX, FXSR, SSE, SSE2, SYSCALL, LM);
-
-    private static final Set<Feature> V2 = with(V1, PNI, SSSE3, CX16, SSE4_1, SSE4_2, POPCNT);
-
-    private static final Set<Feature> V3 =
-            with(V2, XSAVE, XSAVEOPT, XSAVEC, AVX, AVX2, BMI1, BMI2, F16C, FMA, ABM, MOVBE);
 
     /** Keeps its own copy of the features. */
     public CpuModel {
@@ -85,28 +37,25 @@ public record CpuModel(String name, Set<Feature> features, CpuIdentity identity)
         return all;
     }
 
-    /**
-     * The models of an accelerator, oldest first: each level of which it has all instructions, and
-     * {@code max}, which is all that it has.
-     */
+    /** As {@link #of(Set, CpuIdentity)}, for the software CPU. */
     public static List<CpuModel> of(Set<Feature> available) {
-        List<CpuModel> models = new ArrayList<>();
-        addLevel(models, "x86-64-v1", V1, available);
-        addLevel(models, "x86-64-v2", V2, available);
-        addLevel(models, "x86-64-v3", V3, available);
-        models.add(new CpuModel("max", available));
-        return List.copyOf(models);
+        return of(available, CpuIdentity.SOFTWARE);
     }
 
-    private static void addLevel(
-            List<CpuModel> models, String name, Set<Feature> level, Set<Feature> available) {
-        Set<Feature> missing = EnumSet.copyOf(level);
-        missing.removeAll(available);
-        if (SYSTEM.containsAll(missing)) {
-            Set<Feature> there = EnumSet.copyOf(level);
-            there.removeAll(missing);
-            models.add(new CpuModel(name, there));
+    /**
+     * The models of an accelerator, oldest first: each level of which it has all features, and
+     * {@code max}, which is all that it has, with its own identity.
+     */
+    public static List<CpuModel> of(Set<Feature> available, CpuIdentity own) {
+        List<CpuModel> models = new ArrayList<>();
+        for (CpuLevel level : CpuLevel.values()) {
+            CpuModel model = level.model(own.physicalBits());
+            if (available.containsAll(model.features)) {
+                models.add(model);
+            }
         }
+        models.add(new CpuModel("max", available, own));
+        return List.copyOf(models);
     }
 
     /** Returns this model with one more feature, named {@code NAME,+feature}. */
@@ -117,14 +66,6 @@ public record CpuModel(String name, Set<Feature> features, CpuIdentity identity)
     /** Returns this model with another identity. */
     public CpuModel with(CpuIdentity other) {
         return new CpuModel(name, features, other);
-    }
-
-    /** Whether every x86-64 CPU has a feature. */
-    static boolean isBaseline(Feature feature) {
-        return V1.contains(feature) && !SYSTEM.contains(feature)
-                || feature == TSC
-                || feature == MSR
-                || feature == PAE;
     }
 
     /** True if the model has the feature. */

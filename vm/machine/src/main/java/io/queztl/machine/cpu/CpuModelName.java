@@ -9,7 +9,7 @@ import java.util.Set;
  *
  * <pre>
  *   -NAME          without a feature or trait
- *   phys-bits=N    with narrower physical addresses
+ *   phys-bits=N    with another width of physical addresses
  *   +svm           with nested virtualization; only the software CPU
  *   vendor=intel   with Intel's identity, or amd; only the software CPU
  * </pre>
@@ -17,6 +17,11 @@ import java.util.Set;
 public final class CpuModelName {
     /** The model with all that KVM can offer on a host. No other accelerator can continue it. */
     public static final String HOST = "host";
+
+    /**
+     * Stands for the newest level that all nodes have; a cluster replaces it when it creates a VM.
+     */
+    public static final String CLUSTER = "cluster";
 
     private static final String SVM = "+svm",
             INTEL = "vendor=intel",
@@ -40,6 +45,8 @@ public final class CpuModelName {
         }
         if (words.contains(INTEL) && emulated) {
             model = model.with(CpuIdentity.SOFTWARE_INTEL);
+        } else if ((words.contains(AMD) || words.contains(SVM)) && emulated) {
+            model = model.with(CpuIdentity.SOFTWARE);
         }
         for (String option : words.subList(1, words.size())) {
             if (option.equals(SVM) || option.equals(INTEL) || option.equals(AMD)) {
@@ -49,7 +56,11 @@ public final class CpuModelName {
                 }
                 model = option.equals(SVM) ? model.with(Feature.SVM) : model;
             } else if (option.startsWith(WIDTH)) {
-                model = narrowed(model, option.substring(WIDTH.length()));
+                model =
+                        withWidth(
+                                model,
+                                option.substring(WIDTH.length()),
+                                models.getLast().identity().physicalBits());
             } else if (option.startsWith("-")) {
                 model = without(model, option.substring(1));
             } else {
@@ -66,6 +77,11 @@ public final class CpuModelName {
         return name.equals(HOST) || name.startsWith(HOST + ",");
     }
 
+    /** Whether a name is {@link #CLUSTER}, with any options. */
+    public static boolean isCluster(String name) {
+        return name.equals(CLUSTER) || name.startsWith(CLUSTER + ",");
+    }
+
     /** Whether only the software CPU can provide the model of a name. */
     public static boolean isEmulated(String name) {
         return name.contains("," + SVM) || name.contains(",vendor=");
@@ -76,6 +92,20 @@ public final class CpuModelName {
             if (model.name().equals(name)) {
                 return model;
             }
+        }
+        if (name.equals(CLUSTER)) {
+            throw new IllegalArgumentException(
+                    "'--cpu cluster' is for VMs that a cluster places; use 'run -d' without --rm on a member, or name a model such as x86-64-v2");
+        }
+        if (CpuLevel.named(name) instanceof CpuLevel level) {
+            List<String> missing =
+                    level.model(CpuModel.PHYSICAL_BITS).features().stream()
+                            .filter(feature -> !models.getLast().has(feature))
+                            .map(Feature::text)
+                            .toList();
+            throw new IllegalArgumentException(
+                    "'--cpu %s' needs features that this host lacks: %s; choose an older model, or use '--accel software'"
+                            .formatted(name, String.join(", ", missing)));
         }
         if (name.equals(HOST)) {
             throw new IllegalArgumentException(
@@ -88,8 +118,7 @@ public final class CpuModelName {
                                 String.join(", ", models.stream().map(CpuModel::name).toList())));
     }
 
-    private static CpuModel narrowed(CpuModel model, String text) {
-        int most = model.identity().physicalBits();
+    private static CpuModel withWidth(CpuModel model, String text, int most) {
         int bits = text.matches("[0-9]{2}") ? Integer.parseInt(text) : 0;
         if (bits < CpuIdentity.MIN_PHYSICAL_BITS || bits > most) {
             throw new IllegalArgumentException(
@@ -102,7 +131,7 @@ public final class CpuModelName {
     private static CpuModel without(CpuModel model, String name) {
         for (Feature feature : Feature.values()) {
             if (feature.text().equals(name)) {
-                if (CpuModel.isBaseline(feature)) {
+                if (CpuLevel.baseline().contains(feature)) {
                     throw new IllegalArgumentException(
                             "--cpu cannot remove '%s', which every x86-64 CPU has".formatted(name));
                 }

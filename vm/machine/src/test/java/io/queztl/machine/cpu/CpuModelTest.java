@@ -119,4 +119,18 @@ class CpuModelTest {
         }
         assertThat(leaf(model.cpuid(0, 1, HERTZ), 1, 0).edx() >>> 28 & 1).as("HTT").isZero();
     }
+
+    @Test
+    void level_takesTheSoftwareCpusIdentity_onlyOnRequest() {
+        List<CpuModel> models = CpuModel.of(EnumSet.complementOf(EnumSet.of(Feature.FMA)));
+        for (String option : List.of("vendor=amd", "+svm")) {
+            assertThat(CpuModelName.resolve("x86-64-v2," + option, models, true).identity())
+                    .isEqualTo(CpuIdentity.SOFTWARE);
+        }
+        CpuIdentity wide =
+                CpuModelName.resolve("x86-64-v2,-autoibrs,phys-bits=40", models, true).identity();
+        assertThat(wide).isEqualTo(models.get(1).identity().withPhysicalBits(40));
+        assertThatThrownBy(() -> CpuModelName.resolve("x86-64-v3", models, false))
+                .hasMessageContaining("lacks: fma;");
+    }
 }

@@ -61,15 +61,10 @@ public record CpuRequirements(List<String> features, long tscHertz) {
                         .lack(
                                 accelerator.name(),
                                 accelerator.supportedFeatures(),
-                                accelerator.hardware());
+                                accelerator.hardware(),
+                                accelerator.supportsTscHertz(tscHertz) ? 0 : tscHertz);
         if (lack != null) {
             throw new VmException(VmException.Code.HOST, lack + ".");
-        }
-        if (!accelerator.supportsTscHertz(tscHertz)) {
-            throw new VmException(
-                    VmException.Code.HOST,
-                    "the guest's TSC runs at %d MHz, which the accelerator '%s' cannot provide on this host; use '--accel software'."
-                            .formatted(tscHertz / 1_000_000, accelerator.name()));
         }
     }
 
