@@ -63,9 +63,6 @@ public final class Layout {
     /** Identity-mapping page tables: PML4, PDPT and four page directories, 24 KiB. */
     public static final long BOOT_PAGE_TABLES = 0x9000;
 
-    /** Linux setup_data chain. */
-    public static final long SETUP_DATA = 0x1_0000;
-
     /** Kernel command line, NUL-terminated. */
     public static final long COMMAND_LINE = 0x2_0000;
 
@@ -80,6 +77,12 @@ public final class Layout {
 
     /** Extended BIOS data area, reserved, 1 KiB. */
     public static final long EBDA = 0x9_fc00;
+
+    /**
+     * Linux setup_data chain. In usable RAM it would split the first 640 KiB, of which kexec-tools
+     * gives a crash kernel only the first piece.
+     */
+    public static final long SETUP_DATA = EBDA + 0x200;
 
     /** End of conventional memory. */
     public static final long EBDA_END = 0xa_0000;

@@ -153,6 +153,7 @@ class BootLoaderTest {
         assertThat(memory.read64(p + 0x2d0 + 60)).isEqualTo(0x10_0000);
         assertThat(memory.read64(p + 0x2d0 + 68)).isEqualTo(RAM - 0x10_0000);
         long data = memory.read64(p + 0x250);
+        assertThat(data).as("outside usable RAM").isBetween(Layout.EBDA, Layout.EBDA_END - 48);
         assertThat(memory.read64(data)).as("end of chain").isZero();
         assertThat(memory.read32(data + 8)).as("SETUP_RNG_SEED").isEqualTo(9);
         assertThat(memory.read32(data + 12)).isEqualTo(32);
