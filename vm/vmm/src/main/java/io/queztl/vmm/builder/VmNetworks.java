@@ -255,6 +255,12 @@ public final class VmNetworks implements TargetNetworks {
     public synchronized void closeForwards(List<PortForward> ports) {
         interfaces.forEach(each -> each.closeForwards(ports));
         clusterPorts = List.of();
+        // The cluster deletes that network with its last port, so a later port must join anew.
+        if (find(PortNetwork.NAME) instanceof Endpoint endpoint
+                && finder.clusterPorts().isEmpty()
+                && !finder.isBalanced()) {
+            leave(endpoint);
+        }
     }
 
     /**
@@ -269,6 +275,10 @@ public final class VmNetworks implements TargetNetworks {
                     VmException.Code.CONFIGURATION,
                     "the VM is not connected to network '%s'.".formatted(name));
         }
+        leave(endpoint);
+    }
+
+    private void leave(Endpoint endpoint) {
         for (UserNetwork each : interfaces) {
             if (each.networks().contains(endpoint)) {
                 each.disconnect(endpoint);
