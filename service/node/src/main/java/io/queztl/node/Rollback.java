@@ -145,7 +145,7 @@ final class Rollback {
                 ports.add(port.guestPort() + (port.udp() ? "/udp" : ""));
             }
         }
-        return new RestoredState.Resume(foreign ? vm.title() : null, ports);
+        return new RestoredState.Resume(foreign ? vm.title() : null, ports, true);
     }
 
     /** Lists the user's disks that the VM has written so far. */

@@ -1,6 +1,8 @@
 package io.queztl.runner;
 
 import io.queztl.api.control.ControlServer;
+import io.queztl.api.control.Operation;
+import io.queztl.api.spec.CgroupLimits;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.HealthCheck;
 import io.queztl.api.spec.RelaySettings;
@@ -16,6 +18,7 @@ import io.queztl.linux.Reasons;
 import io.queztl.machine.memory.RamFile;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.runner.anchor.AnchorProcess;
+import io.queztl.runner.boot.RebootSettings;
 import io.queztl.runner.confine.VmAccess;
 import io.queztl.runner.console.GuestEndpoints;
 import io.queztl.runner.console.GuestStreams;
@@ -161,6 +164,7 @@ final class GuestRun {
             if (RunningVm.isContainer(spec)) {
                 vm.migration().countDowntime(incoming.setup().clockOffsetNanos());
             }
+            followAtReboot(incoming.setup().size());
             incoming.run(vm, socket);
         }
         Thread memory =
@@ -278,7 +282,7 @@ final class GuestRun {
     }
 
     /** Connects the streams and the control socket. */
-    private void attach(@Nullable HealthProbes probes) {
+    private void attach(@Nullable HealthProbes probes) throws IOException {
         if (context.lock() instanceof VmLock lock) {
             built.status().onOutOfMemory(lock::outOfMemory);
             built.status().whenEnded(() -> skipShutdown(lock));
@@ -354,7 +358,7 @@ final class GuestRun {
     }
 
     private ControlServer.Handler controlService(
-            @Nullable HealthProbes probes, GuestEndpoints endpoints) {
+            @Nullable HealthProbes probes, GuestEndpoints endpoints) throws IOException {
         boolean restored = built.phase() == BuiltVm.Phase.TO_RESTORE;
         InitChannel init = new InitChannel(vm, built.status(), restored, endpoints, handedOff);
         if (stdio.io().terminal() != null && vm.peripherals().console() == null) {
@@ -398,6 +402,7 @@ final class GuestRun {
                         vm,
                         built.origin(),
                         translations::keep);
+        followDefinition(resources, snapshots);
         ControlService service =
                 new ControlService(
                         running,
@@ -435,6 +440,36 @@ final class GuestRun {
                 new MigrationControl(
                         source, service, incoming == null ? announced : incoming.arrived());
         return migrations;
+    }
+
+    /** A guest that has migrated may reboot before its control socket is served. */
+    private void followAtReboot(Operation.SizeState size) {
+        CgroupLimits limits = CgroupLimits.of(spec, size.memoryBytes(), spec.limits().cpuPercent());
+        RebootSettings settings =
+                new RebootSettings(
+                        built.config().devices(), spec.mounts(), (int) size.cpus(), limits);
+        vm.beforeReboot(linux -> settings.applyTo(linux, built.agent(), spec));
+    }
+
+    /** Makes a restored guest agree with the VM's definition, and a guest that reboots. */
+    private void followDefinition(ResourceControl resources, Snapshotter snapshots)
+            throws IOException {
+        if (spec.restarts()) {
+            vm.beforeReboot(linux ->
+                    resources
+                            .rebootSettings(snapshots.config().devices(), snapshots.mounts())
+                            .applyTo(linux, built.agent(), spec));
+        }
+        if (built.phase() == BuiltVm.Phase.TO_RESTORE
+                && spec.guest() instanceof Guest.Saved
+                && spec.maximum().elastic() == null
+                && context.lock() instanceof VmLock lock) {
+            if (RestoredState.of(lock.vm().folder()).willRollBack()) {
+                resources.applyDefinedSize(spec, lastingAgent);
+            } else {
+                resources.recordRestoredSize(spec);
+            }
+        }
     }
 
     private void endForMemory() {

@@ -38,6 +38,12 @@ public record CgroupLimits(long memoryBytes, long cpuPercent, long elasticBytes)
                 + (memoryBytes == 0 ? ",mmemory.high=max,d," : ",");
     }
 
+    /** Returns the agent's settings for a command with these limits in place of its own. */
+    public String replaceIn(String settings) {
+        return settings.replaceFirst(
+                "mmemory.max=[^,]*,mcpu.max=[^,]*,(mmemory.high=max,d,)?", encoded());
+    }
+
     /** Returns a script that updates them in a running container, and does nothing elsewhere. */
     public String updateScript() {
         String script =

@@ -1,5 +1,6 @@
 package io.queztl.guests.debian;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.queztl.api.spec.FirstBoot;
@@ -25,6 +26,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class FirstBootArchive {
     private static final String HOME = "queztl/";
+    private static final String CPIO_MAGIC = "070701";
 
     private FirstBootArchive() {}
 
@@ -95,14 +97,35 @@ public final class FirstBootArchive {
         String settings = size + "HOST_NAME=" + ShellText.quoted(name) + "\n";
         cpio.file(HOME + "settings", 0644, bytes(agent ? settings : settings + "NO_AGENT=1\n"));
         if (!shares.isEmpty()) {
-            String mounts = "SHARES=" + ShellText.quoted(shares) + "\n";
-            String script = new String(StockInitramfs.shares(), UTF_8);
-            cpio.file(HOME + "shares", 0644, bytes(mounts + script + "[ -z \"$missing\" ]\n"));
-            cpio.file(HOME + "shares.service", 0644, DebianTree.resource("shares.service"));
+            shares(cpio, shares);
         }
         StringBuilder keys = new StringBuilder();
         first.keys().forEach(key -> keys.append(key).append('\n'));
         cpio.file(HOME + "keys", 0644, bytes(keys.toString()));
+    }
+
+    private static void shares(CpioWriter cpio, String shares) throws IOException {
+        String mounts = "SHARES=" + ShellText.quoted(shares) + "\n";
+        String script = new String(StockInitramfs.shares(), UTF_8);
+        cpio.file(HOME + "shares", 0644, bytes(mounts + script + "[ -z \"$missing\" ]\n"));
+        cpio.file(HOME + "shares.service", 0644, DebianTree.resource("shares.service"));
+    }
+
+    /** Returns an archive that replaces the mounts of the one before it. */
+    public static byte[] sharesArchive(String shares) throws IOException {
+        return withShares(new byte[0], shares);
+    }
+
+    /** Returns an archive of {@link #runSettings} with other mounts. */
+    public static byte[] withShares(byte[] settings, String shares) throws IOException {
+        ByteArrayOutputStream archive = new ByteArrayOutputStream();
+        // Unlike the kernel, cpio stops at the first trailer.
+        int trailer = new String(settings, ISO_8859_1).lastIndexOf(CPIO_MAGIC);
+        archive.write(settings, 0, Math.max(0, trailer));
+        try (CpioWriter cpio = new CpioWriter(archive)) {
+            shares(cpio, shares);
+        }
+        return archive.toByteArray();
     }
 
     /** Appends another archive, compressed or not, to one that {@link #write} wrote. */

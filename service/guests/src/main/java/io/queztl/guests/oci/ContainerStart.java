@@ -1,5 +1,6 @@
 package io.queztl.guests.oci;
 
+import io.queztl.api.spec.CgroupLimits;
 import io.queztl.api.spec.ImageConfig;
 import io.queztl.api.spec.SignalName;
 import io.queztl.base.process.ShellText;
@@ -100,6 +101,12 @@ public final class ContainerStart {
                                 ShellText.quoted(variables),
                                 agent);
         return new RootInitramfs.Start("", text);
+    }
+
+    /** Returns shell code that ends with that of {@link #of}, with other limits. */
+    public static String withLimits(String code, CgroupLimits limits) {
+        int run = code.indexOf("\nrun() { clean $home/agent ");
+        return run < 0 ? code : code.substring(0, run) + limits.replaceIn(code.substring(run));
     }
 
     /** Returns a program's environment as {@code NAME=VALUE} entries. */

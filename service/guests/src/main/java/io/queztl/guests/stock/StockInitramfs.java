@@ -6,6 +6,7 @@ import io.queztl.guests.Resource;
 import io.queztl.images.archive.CpioWriter;
 import io.queztl.linux.Terminal;
 import java.io.BufferedOutputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -24,6 +25,9 @@ import org.jspecify.annotations.Nullable;
 public final class StockInitramfs {
     /** The settings of a guest that receives {@link #runSettings} from its agent. */
     public static final Map<String, String> BARE = Map.of("BARE", "1");
+
+    /** The file with the settings, also in a {@link RootInitramfs}. */
+    public static final String SETTINGS = "etc/queztl/environment";
 
     private StockInitramfs() {}
 
@@ -57,10 +61,7 @@ public final class StockInitramfs {
             // The kernel opens it for init, before anything is mounted.
             cpio.characterDevice("dev/console", 0600, 5, 1);
             cpio.file("init", 0755, resource("init"));
-            cpio.file(
-                    "etc/queztl/environment",
-                    0644,
-                    ByteText.bytes(environment(settings, terminal, verbose)));
+            cpio.file(SETTINGS, 0644, ByteText.bytes(environment(settings, terminal, verbose)));
             cpio.file("etc/queztl/await-devices", 0644, resource("await-devices"));
             cpio.file("etc/queztl/shares", 0644, resource("shares"));
             cpio.file("etc/queztl/udhcpc", 0755, resource("udhcpc"));
@@ -112,6 +113,15 @@ public final class StockInitramfs {
         settings.forEach(
                 (name, value) -> text.append("%s=%s\n".formatted(name, ShellText.quoted(value))));
         return text.toString();
+    }
+
+    /** Returns an archive that replaces the {@link #SETTINGS} of the one before it. */
+    public static byte[] settingsArchive(byte[] settings) throws IOException {
+        ByteArrayOutputStream archive = new ByteArrayOutputStream();
+        try (CpioWriter cpio = new CpioWriter(archive)) {
+            cpio.file(SETTINGS, 0644, settings);
+        }
+        return archive.toByteArray();
     }
 
     /** Returns the agent's binary, which other kinds of guest use too. */

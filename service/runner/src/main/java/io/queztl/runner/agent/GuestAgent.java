@@ -61,6 +61,9 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
     /** The request for an agent that was started without a program; null until one is sent. */
     private volatile @Nullable InitRequest initRequest;
 
+    /** Replaces {@link #initRequest} at the next reset; or null. */
+    private @Nullable InitRequest amendedRequest; // guarded by this
+
     /** The session of the early program, or null. */
     private volatile @Nullable AgentSession early;
 
@@ -99,6 +102,12 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
     public void setupScript(String script) {
         setup = script;
         pendingSetup = script;
+    }
+
+    /** Extends the setup after this restore only. Must be called before {@link #resume}. */
+    public synchronized void setupOnce(String script) {
+        String first = pendingSetup;
+        pendingSetup = first == null ? script : first + "\n" + script;
     }
 
     /** Makes {@link #await} use its longer timeout during the boot, which can take minutes. */
@@ -326,6 +335,20 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
         link.restore(state.link());
     }
 
+    /** Returns the input of {@link #startEarly}; null if the guest has no early program. */
+    public byte @Nullable [] earlyInput() {
+        return initRequest instanceof InitRequest request && request.input() instanceof Bytes input
+                ? input.toArray()
+                : null;
+    }
+
+    /** Gives the early program another input at the next reset. */
+    public synchronized void amendEarlyInput(byte[] input) {
+        if (initRequest instanceof InitRequest request) {
+            amendedRequest = new InitRequest(request.program(), Bytes.of(input));
+        }
+    }
+
     /** After a reboot, the new agent must receive what the previous one did. */
     @Override
     public synchronized void reset(GuestAgentState powerOn) {
@@ -333,7 +356,8 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
             resender.interrupt();
         }
         link.reset();
-        InitRequest again = initRequest;
+        InitRequest again = amendedRequest != null ? amendedRequest : initRequest;
+        amendedRequest = null;
         if (early != null || again != null && again.input() != null) {
             expectEarly();
         } else if (again != null && !link.isRunning(MAIN)) {

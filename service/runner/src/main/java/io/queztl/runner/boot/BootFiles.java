@@ -278,7 +278,12 @@ public final class BootFiles implements AutoCloseable {
                 waits ? null : exec,
                 StockModules.files(
                         guest.modules(),
-                        bare ? devices.bareModules(guest, err) : devices.modules(guest, err)),
+                        GuestDevices.withHotplugDrivers(
+                                bare
+                                        ? devices.bareModules(guest, err)
+                                        : devices.modules(guest, err),
+                                spec,
+                                guest)),
                 bare ? StockInitramfs.BARE : devices.settings(),
                 waits ? null : stdio.terminal(spec),
                 verbose);

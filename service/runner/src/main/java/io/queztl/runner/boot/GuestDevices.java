@@ -127,7 +127,7 @@ public record GuestDevices(
                 requested != null ? requested : GuestKernel.protocol(home, guest));
     }
 
-    private List<ShareConfig> shareConfigs() {
+    private static List<ShareConfig> shareConfigs(List<DeviceConfig> all) {
         List<ShareConfig> shares = new ArrayList<>();
         for (DeviceConfig device : all) {
             if (device instanceof ShareConfig share) {
@@ -139,7 +139,7 @@ public record GuestDevices(
 
     /** Whether any share uses this protocol. */
     boolean uses(Protocol protocol) {
-        for (ShareConfig share : shareConfigs()) {
+        for (ShareConfig share : shareConfigs(all)) {
             if (share.protocol() == protocol) {
                 return true;
             }
@@ -248,15 +248,32 @@ public record GuestDevices(
         return names;
     }
 
+    /**
+     * Returns drivers with those for hot plug added, if the guest reboots in place: it may have
+     * other devices by then, and a confined runner cannot read modules.
+     */
+    static List<List<String>> withHotplugDrivers(
+            List<List<String>> drivers, VmSpec spec, StockGuest kernel) {
+        List<List<String>> names = new ArrayList<>(drivers);
+        if (spec.restarts() && GuestKernel.linux(spec.guest()) != null) {
+            for (List<String> driver : List.of(StockModules.DISK, StockModules.NETWORK)) {
+                if (!names.contains(driver) && StockModules.has(kernel.modules(), driver)) {
+                    names.add(driver);
+                }
+            }
+        }
+        return names;
+    }
+
     /** Returns the shell variables for the guest's scripts. */
     Map<String, String> settings() {
         return Map.of(
                 "WAITS",
                 prebooted ? "1" : "",
                 "DHCP",
-                dhcp(),
+                dhcp(all),
                 "ADDRESSES",
-                addresses(),
+                addresses(all),
                 "CONSOLE",
                 terminal() ? "hvc0" : "ttyS0",
                 "SHARES",
@@ -306,7 +323,7 @@ public record GuestDevices(
     }
 
     /** Returns the guest's names of the interfaces that get an address by DHCP. */
-    private String dhcp() {
+    static String dhcp(List<DeviceConfig> all) {
         List<String> names = new ArrayList<>();
         int number = 0;
         for (DeviceConfig device : all) {
@@ -328,7 +345,7 @@ public record GuestDevices(
     }
 
     /** Returns {@code INTERFACE,ADDRESS/BITS,[GATEWAY]} for each interface with a fixed address. */
-    private String addresses() {
+    static String addresses(List<DeviceConfig> all) {
         List<String> fixed = new ArrayList<>();
         int number = 0;
         for (DeviceConfig device : all) {
@@ -344,6 +361,10 @@ public record GuestDevices(
 
     /** The lines of the guest's script {@code shares}. */
     String shares() {
+        return shares(all, mounts);
+    }
+
+    static String shares(List<DeviceConfig> all, Map<String, String> mounts) {
         List<DiskConfig> volumes = new ArrayList<>();
         for (DeviceConfig device : all) {
             if (device instanceof DiskConfig disk
@@ -352,6 +373,6 @@ public record GuestDevices(
                 volumes.add(disk);
             }
         }
-        return ShareScript.lines(shareConfigs(), volumes, mounts);
+        return ShareScript.lines(shareConfigs(all), volumes, mounts);
     }
 }

@@ -155,7 +155,12 @@ public final class ImageGuest {
                                         : command(pulled, account, streams(size != null, carried)),
                         size,
                         image.linux().verbose());
-        RootInitramfs.write(initrd, guest, modules, privileged, devices.prebooted() ? null : own);
+        RootInitramfs.write(
+                initrd,
+                guest,
+                GuestDevices.withHotplugDrivers(modules, spec, guest),
+                privileged,
+                devices.prebooted() ? null : own);
         devices.addGpuDriver(home, initrd);
         settings = devices.prebooted() ? own : null;
         return config.withKernel(guest.bootFile())

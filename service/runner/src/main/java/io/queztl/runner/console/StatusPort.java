@@ -34,13 +34,14 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
     private final Event prepared = new Event("prepared");
     private final Event ended = new Event("status=");
     private final Event started = new Event("started");
-    private final Event asking = new Event("asks");
     private final Event waiting = new Event("waits");
     private final Queue<CompletableFuture<Boolean>> configuring = new ArrayDeque<>();
     private @Nullable String failure;
     private OptionalInt status = OptionalInt.empty();
     private boolean outOfMemory;
     private boolean newKill;
+    private boolean asked;
+    private @Nullable Runnable answer;
     private Runnable onKill = () -> {};
 
     /** An event that the guest reports once, and its callbacks; guarded by the port. */
@@ -84,7 +85,8 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
         Runnable early = waiting.due();
         Runnable first = listening.due();
         Runnable second = ready.due();
-        Runnable question = asking.due();
+        Runnable question = asked && answer != null ? answer : () -> {};
+        asked &= answer == null;
         Runnable third = prepared.due();
         Runnable fourth = started.due();
         Runnable kill = newKill ? onKill : () -> {};
@@ -115,7 +117,7 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
         listening.seen |= text.contains(listening.text);
         prepared.seen |= text.contains(prepared.text);
         waiting.seen |= text.strip().equals(waiting.text);
-        asking.seen |= text.strip().equals(asking.text);
+        asked |= text.strip().equals("asks");
         if (text.startsWith("configured")
                 && configuring.poll() instanceof CompletableFuture<Boolean> next) {
             next.complete(text.strip().equals("configured"));
@@ -153,9 +155,12 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
         when(listening, action);
     }
 
-    /** Runs {@code action} once the guest asks for its endpoints: now, or on the port's thread. */
+    /** Runs {@code action} whenever the guest asks for its endpoints, as it does at each boot. */
     void whenAsking(Runnable action) {
-        when(asking, action);
+        synchronized (this) {
+            answer = action;
+        }
+        receive(new byte[0], 0, 0).run();
     }
 
     /** Returns whether the guest will have applied the settings that are sent next. */

@@ -159,6 +159,18 @@ final class Hotplug {
                 .build();
     }
 
+    /** How many vCPUs a reboot brings online. */
+    synchronized int bootCpus() {
+        return spec.bootCpus() == spec.cpus() ? cpus : spec.bootCpus();
+    }
+
+    /** Returns a script that brings this many vCPUs online, or all, for the caller to run. */
+    synchronized String cpusScript(int count) {
+        int before = cpus;
+        cpus = Math.min(count, config.cpus());
+        return cpus == before ? "" : CPUS.formatted(cpus);
+    }
+
     /** Whether this many vCPUs are online. */
     synchronized boolean hasOnline(long count) {
         return count == cpus && spec.bootCpus() == spec.cpus();

@@ -7,7 +7,11 @@ import io.queztl.base.CommandException;
 import io.queztl.base.files.MemoryPromise;
 import io.queztl.devices.virtio.balloon.BalloonStatistics;
 import io.queztl.devices.virtio.balloon.VirtioBalloon;
+import io.queztl.linux.Log;
+import io.queztl.runner.agent.GuestAgent;
+import io.queztl.runner.boot.RebootSettings;
 import io.queztl.vmm.builder.VirtualMachine;
+import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.MemorySize;
 import io.queztl.vmm.config.VmConfig;
@@ -16,6 +20,7 @@ import java.io.IOException;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** Changes the resources of a running VM: limits, vCPUs, memory, balloon and disks. */
@@ -84,6 +89,57 @@ public final class ResourceControl {
     /** The memory that an elastic guest is limited to; 0 if only its machine limits it. */
     public long elasticLimit() {
         return hotplug.limits(0).elasticBytes();
+    }
+
+    /** Returns what a reboot is to apply, now that the machine has these devices. */
+    public RebootSettings rebootSettings(List<DeviceConfig> devices, Map<String, String> mounts) {
+        return new RebootSettings(
+                devices, mounts, hotplug.bootCpus(), hotplug.limits(machine.limits().cpuPercent()));
+    }
+
+    /** For a new VM from a snapshot, which has the guest's memory size only in its balloon. */
+    public void recordRestoredSize(VmSpec saved) {
+        long bytes = size().memoryBytes();
+        if (bytes != saved.memoryBytes() && bytes >= VmConfig.LEAST_MEMORY) {
+            vm.persist(stored ->
+                    stored.memoryBytes() == saved.memoryBytes()
+                            ? stored.resized(null, bytes)
+                            : stored);
+        }
+    }
+
+    /**
+     * Gives a guest that was rolled back, and has not resumed, the size and limits of its VM's
+     * definition, as far as the saved machine has room.
+     */
+    public void applyDefinedSize(VmSpec saved, @Nullable GuestAgent agent) {
+        if (config.nodes() > 1 || !(vm.stored() instanceof VmSpec definition)) {
+            return;
+        }
+        if (saved.hasOwnBalloon()) {
+            try {
+                long bytes = Math.min(definition.memoryBytes(), config.memoryBytes());
+                promise.claim(bytes);
+                hotplug.memory(bytes);
+            } catch (CommandException | ControlException e) {
+                Log.warn(
+                        ResourceControl.class,
+                        "cannot resize the restored guest",
+                        e,
+                        "it has the memory of its snapshot");
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            }
+        }
+        if (agent != null) {
+            String script = hotplug.cpusScript(definition.cpus());
+            if (RunningVm.isContainer(saved)) {
+                script += hotplug.limits(machine.limits().cpuPercent()).updateScript();
+            }
+            if (!script.isEmpty()) {
+                agent.setupOnce(script);
+            }
+        }
     }
 
     /** Takes over the size that the guest had before a migration. */

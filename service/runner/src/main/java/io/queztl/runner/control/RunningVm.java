@@ -474,4 +474,9 @@ public final class RunningVm {
             lock.describe(VmSpecJson.write(change.apply(stored), home));
         }
     }
+
+    /** Returns the stored spec of a persistent VM, or null. */
+    synchronized @Nullable VmSpec stored() {
+        return lock == null ? null : VmSpecJson.read(lock.vm().description(), home);
+    }
 }

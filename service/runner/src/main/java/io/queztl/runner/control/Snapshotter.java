@@ -226,6 +226,16 @@ public final class Snapshotter {
         last = null;
     }
 
+    /** The machine's present configuration. */
+    public VmConfig config() {
+        return config;
+    }
+
+    /** The present mount points, as in {@link VmSpec}. */
+    public Map<String, String> mounts() {
+        return mounts;
+    }
+
     void endChange() {
         turn.unlock();
     }
@@ -282,8 +292,13 @@ public final class Snapshotter {
                                         .devices(devices())
                                         .mounts(mounts)
                                         .slots(machine.hotDevices().slots())
+                                        .maximum(maximum(cpus, booted))
                                         .build()
-                                        .with((int) cpus, spec.memoryBytes()))
+                                        .with(
+                                                booted instanceof Guest.Firmware
+                                                        ? spec.cpus()
+                                                        : (int) cpus,
+                                                spec.memoryBytes()))
                         .with(machine.limits())
                         .with(spec.inspection().ofMachine());
         Instant now = Instant.now().truncatedTo(ChronoUnit.SECONDS);
@@ -295,6 +310,14 @@ public final class Snapshotter {
                 same,
                 booted instanceof Guest.Image image ? imageMetadata(image) : Map.of(),
                 booted instanceof Guest.Kernel && isTrusted());
+    }
+
+    /** The machine keeps the vCPUs that its guest has taken offline. */
+    private VmSpec.Maximum maximum(long cpus, Guest booted) {
+        VmSpec.Maximum given = spec.maximum();
+        return cpus < config.cpus() && !(booted instanceof Guest.Firmware)
+                ? new VmSpec.Maximum(config.cpus(), given.memoryBytes(), given.elastic())
+                : given;
     }
 
     private static @Nullable Path absolute(@Nullable Path file) {

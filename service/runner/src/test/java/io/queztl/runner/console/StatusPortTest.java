@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
 class StatusPortTest {
@@ -95,5 +96,18 @@ class StatusPortTest {
         port.write(line, 0, line.length);
         assertThat(port.failure()).isEqualTo("127 no program 'status=3'");
         assertThat(port.status()).isEmpty();
+    }
+
+    @Test
+    void guestThatAsksAgainAfterAReboot_isAnsweredAgain() {
+        StatusPort rebooting = new StatusPort();
+        StatusPortState powerOn = rebooting.state();
+        AtomicInteger answers = new AtomicInteger();
+        "asks\n".chars().forEach(rebooting::write);
+        rebooting.whenAsking(answers::incrementAndGet);
+        rebooting.reset(powerOn);
+        assertThat(answers).hasValue(1);
+        "asks\nready\n".chars().forEach(rebooting::write);
+        assertThat(answers).hasValue(2);
     }
 }

@@ -60,8 +60,14 @@ public final class RestoredState {
      * @param identity the name that the guest takes, with new MAC addresses and a new machine id;
      *     null if it stays as it was saved
      * @param ports the host ports of the VM's last run, in the syntax of {@code --publish}
+     * @param rollback whether the VM's definition is its own, and not derived from the snapshot
      */
-    public record Resume(@Nullable String identity, List<String> ports) {}
+    public record Resume(@Nullable String identity, List<String> ports, boolean rollback) {
+        /** For a guest that keeps the size of its snapshot. */
+        public Resume(@Nullable String identity, List<String> ports) {
+            this(identity, ports, false);
+        }
+    }
 
     /**
      * Which disks have an overlay, once the VM's disks are no longer those of its snapshot.
@@ -229,6 +235,11 @@ public final class RestoredState {
             // base that is younger than its overlay counts as modified.
             SparseCopy.copyFile(file, name);
         }
+    }
+
+    /** Returns whether the next start completes a rollback. */
+    public boolean willRollBack() throws IOException {
+        return willResume() && VmFile.read(folder.resolve(RESUME), Resume.class).rollback();
     }
 
     /** Returns the spec of the run that resumes; {@link #willResume} must be true. */

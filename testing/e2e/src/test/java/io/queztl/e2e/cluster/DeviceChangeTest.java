@@ -12,11 +12,13 @@ import io.queztl.api.backup.BackupPlace;
 import io.queztl.api.control.Operation;
 import io.queztl.api.resource.NetworkRequest;
 import io.queztl.api.spec.Digest;
+import io.queztl.base.CommandException;
 import io.queztl.base.files.DataFolder;
 import io.queztl.e2e.support.Tool;
 import io.queztl.node.Nodes;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
@@ -243,5 +245,102 @@ class DeviceChangeTest extends ClusterFixture {
                                 "mount $(disk b.raw) /b; cat /new/file /b/file; head -qc 5 $(disk c.raw) $(disk d.raw) /host/a.raw"))
                 .isEqualTo("volume\ndisk\nC.rawd.rawa.raw");
         cluster().await("the port of the stopped VM", () -> echoes(port));
+    }
+
+    @Test
+    void everyChange_outlivesRebootMigrationAndRestore() throws Exception {
+        int oldPort = Tool.freePort();
+        int port = Tool.freePort();
+        node(1).done("volume", "create", "--disk", "--size", "32M", "removed");
+        node(1).done("volume", "create", "--disk", "--size", "32M", "added");
+        run(
+                "--on-reboot=restart",
+                "--cpus=1",
+                "--max-cpus=2",
+                "--max-memory=256M",
+                "--net=none",
+                "--volume=removed:/old",
+                "--disk=" + disk("old.raw") + ",serial=old.raw");
+        add(
+                "vm",
+                NONE.withDisks(disk("new.raw"))
+                        .withVolumes("added:/new")
+                        .withNetworks("user", "user")
+                        .withPorts(oldPort + ":7"));
+        remove(
+                "vm",
+                NONE.withDisks("old.raw").withVolumes("removed").withNetworks("1").withPorts("7"));
+        add("vm", NONE.withPorts(port + ":7"));
+        node(1).done("update", "vm", "--cpus=2", "--memory=256M", "--limit=cpu=1.5");
+        node(1).done("disk", "resize", "vm", "1", "8M");
+        shell("vm", "echo volume >/new/file");
+
+        reboot("vm");
+        assertChanged("vm", port);
+        assertThat(echoes(oldPort)).isFalse();
+
+        node(1).done("migrate", "vm", "node2");
+        assertChanged("vm", port);
+
+        node(2).done("snapshot", "vm", "changed");
+        first().remove("vm", true);
+        node(2).done("restore", "-d", "--name=copy", "changed");
+        assertChanged("copy", port);
+        // A rollback takes the size from the definition, which the restore has written.
+        node(2).done("update", "copy", "--limit=cpu=0");
+        node(2).done("restore", "changed", "--into", "copy");
+        assertSize("copy", 2, 256, "max");
+
+        node(2).done("update", "copy", "--cpus=1", "--memory=224M");
+        node(2).done("restore", "changed", "--into", "copy");
+        assertSize("copy", 1, 224, "max");
+
+        // What boots it has been through a migration and a snapshot by now.
+        node(2).done("update", "copy", "--cpus=2", "--memory=256M", "--limit=cpu=1.5");
+        reboot("copy");
+        assertChanged("copy", port);
+    }
+
+    private void reboot(String vm) throws Exception {
+        shell(vm, ": >/dev/shm/before; sync; (sleep 1; reboot -f) >/dev/null 2>&1 &");
+        cluster()
+                .await(
+                        "the reboot",
+                        () -> {
+                            try {
+                                OutputStream nothing = OutputStream.nullOutputStream();
+                                return first().exec(
+                                                        vm,
+                                                        Operation.Exec.script(
+                                                                "[ ! -e /dev/shm/before ]"),
+                                                        null,
+                                                        nothing,
+                                                        nothing)
+                                        == 0;
+                            } catch (IOException | CommandException e) {
+                                return false;
+                            }
+                        });
+    }
+
+    private void assertChanged(String vm, int port) throws Exception {
+        assertSize(vm, 2, 256, "150000");
+        assertThat(
+                        shell(
+                                        vm,
+                                        """
+                                        cat /new/file; grep -c ' /old ' /proc/mounts; ls /sys/block | grep -c vd
+                                        blockdev --getsize64 $(disk new.raw); ls /sys/class/net
+                                        """)
+                                .lines())
+                .containsExactly("volume", "0", "3", "8388608", "eth0", "lo");
+        cluster().await("the published port", () -> echoes(port));
+    }
+
+    private void assertSize(String vm, int cpus, long mebibytes, String quota) throws Exception {
+        assertThat(shell(vm, "nproc; cd /sys/fs/cgroup; cat memory.max cpu.max").lines())
+                .containsExactly("" + cpus, "" + (mebibytes << 20), quota + " 100000");
+        assertThat(first().call(vm, new Operation.Size(null, null)))
+                .isEqualTo(new Operation.SizeState(cpus, 2, mebibytes << 20, 256 << 20));
     }
 }

@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Where an initrd ended up.
@@ -183,6 +184,24 @@ record Initrd(long address, long bytes) {
             }
         }
         return Math.min(at, data.size());
+    }
+
+    /** Returns a file of the newc archive that the data starts with, or null. */
+    static byte @Nullable [] find(Bytes data, String name) {
+        for (long at = 0; isCpio(data, at); ) {
+            long fileBytes = hex(data, at + 54);
+            long nameBytes = hex(data, at + 94);
+            long contents = at + CPIO_HEADER + nameBytes + 3 & ~3L;
+            if (fileBytes < 0 || nameBytes <= 0 || !data.has(contents, fileBytes)) {
+                break;
+            }
+            if (nameBytes == name.length() + 1L
+                    && ascii(data, at + CPIO_HEADER, name.length()).equals(name)) {
+                return data.copy(contents, Math.toIntExact(fileBytes));
+            }
+            at = contents + fileBytes + 3 & ~3L;
+        }
+        return null;
     }
 
     private static String ascii(Bytes data, long at, int bytes) {

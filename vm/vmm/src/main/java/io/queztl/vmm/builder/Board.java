@@ -91,6 +91,9 @@ final class Board {
     /** The first one is the console. */
     final List<Serial> serialPorts = new ArrayList<>();
 
+    /** Run once, when the state is in place: they let the host's clients reach devices. */
+    final List<Runnable> atStart = new ArrayList<>();
+
     /** What the owner of the VM works with. */
     final Peripherals peripherals = new Peripherals();
 

@@ -85,7 +85,7 @@ final class ConsoleDevices {
         for (Path path : ports.values()) {
             ConsolePort port = list.get(next++);
             try {
-                board.closer.add(new PortSocket(port, path));
+                board.atStart.add(board.closer.add(new PortSocket(port, path))::start);
             } catch (IOException e) {
                 throw new VmException(
                         VmException.Code.HOST,

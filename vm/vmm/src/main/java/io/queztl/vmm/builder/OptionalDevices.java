@@ -114,9 +114,8 @@ final class OptionalDevices {
 
     private void addSockets(long cid, @Nullable Path socket) {
         try {
-            slots.add(
-                    new VirtioVsock("vsock", board.memory, cid, socket, board.compute),
-                    VirtioVsock.PCI_CLASS);
+            VirtioVsock device = new VirtioVsock("vsock", board.memory, cid, socket, board.compute);
+            board.atStart.add(slots.add(device, VirtioVsock.PCI_CLASS)::serveHost);
         } catch (IOException e) {
             throw new VmException(
                     VmException.Code.HOST,

@@ -7,12 +7,14 @@ import io.queztl.linux.SparseCopy;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.machine.memory.RamFile;
 import io.queztl.machine.memory.RamRegion;
+import io.queztl.vmm.boot.LoadedLinux;
 import io.queztl.vmm.snapshot.MachineState;
 import io.queztl.vmm.snapshot.SavedMachine;
 import io.queztl.vmm.snapshot.SavedPowerOn;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.util.Set;
+import java.util.function.Consumer;
 
 /**
  * A machine as it is when it is switched on, with what boots it in memory: a reset brings it back
@@ -77,7 +79,7 @@ final class PowerOn implements AutoCloseable {
     }
 
     /** Restores the board to its power-on state; it must be paused. */
-    void restore(Board board) {
+    void restore(Board board, Consumer<LoadedLinux> amendment) {
         board.assigned.forEach(AssignedDevice::resetHardware);
         GuestMemory guest = board.memory;
         for (RamRegion region : guest.regions()) {
@@ -91,6 +93,9 @@ final class PowerOn implements AutoCloseable {
                 0,
                 ram.byteSize(),
                 (at, pages) -> MemorySegment.copy(pages, 0, ram, at, pages.byteSize()));
+        if (LoadedLinux.in(guest) instanceof LoadedLinux linux) {
+            amendment.accept(linux);
+        }
         board.reset(state);
     }
 

@@ -12,6 +12,7 @@ import io.queztl.machine.memory.RamFile;
 import io.queztl.machine.node.Distribution;
 import io.queztl.machine.state.Snapshottable;
 import io.queztl.machine.time.Clock;
+import io.queztl.vmm.boot.LoadedLinux;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.VmException;
@@ -71,6 +72,7 @@ public final class VirtualMachine implements AutoCloseable {
 
     private final AtomicBoolean restarting = new AtomicBoolean();
     private volatile SaveListener saveListener = SaveListener.NONE;
+    private volatile Consumer<LoadedLinux> beforeReboot = _ -> {};
 
     /** What a reset brings the machine back to; null if that ends it. */
     private volatile @Nullable PowerOn powerOn;
@@ -173,6 +175,14 @@ public final class VirtualMachine implements AutoCloseable {
                 };
     }
 
+    /**
+     * Sets what amends the boot of Linux at each reset. It runs while the machine is paused, before
+     * its parts are reset, and not for firmware or other kernels.
+     */
+    public void beforeReboot(Consumer<LoadedLinux> amendment) {
+        beforeReboot = amendment;
+    }
+
     /** Whether the guest has requested a reset that has not happened yet. */
     boolean resetPending() {
         return restarting.get();
@@ -213,7 +223,7 @@ public final class VirtualMachine implements AutoCloseable {
             endGpuSessions();
             saver.standing(() -> {
                 endGpuSessions();
-                first.restore(board);
+                first.restore(board, beforeReboot);
                 // Before the guest runs, which may reset the machine at once.
                 restarting.set(false);
             });
@@ -265,6 +275,8 @@ public final class VirtualMachine implements AutoCloseable {
     void release(boolean paused) {
         // What a restored device had to do waits for this.
         board.devices.forEach(VirtioDevice::resume);
+        board.atStart.forEach(Runnable::run);
+        board.atStart.clear();
         if (paused) {
             holds.add(Holder.USER);
             holds.release(Holder.BUILDER);

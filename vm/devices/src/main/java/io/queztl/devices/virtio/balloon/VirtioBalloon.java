@@ -292,4 +292,15 @@ public final class VirtioBalloon extends VirtioDevice implements Snapshottable<V
             }
         });
     }
+
+    /** Keeps the target, which is the host's setting. */
+    @Override
+    public void reset(VirtioBalloonState powerOn) {
+        restore(
+                new VirtioBalloonState(
+                        powerOn.common(),
+                        (int) getConfig(NUM_PAGES, 4),
+                        powerOn.actualPages(),
+                        powerOn.statisticsHeld()));
+    }
 }

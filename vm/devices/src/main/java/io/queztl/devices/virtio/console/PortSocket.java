@@ -24,14 +24,17 @@ public final class PortSocket implements AutoCloseable {
     private volatile boolean closed;
 
     /**
-     * Listens and starts to serve.
+     * Listens; clients wait until {@link #start}.
      *
      * @throws IOException with a message for the user, if the socket cannot be had
      */
-    @SuppressWarnings("this-escape") // the last statement
     public PortSocket(ConsolePort port, Path path) throws IOException {
         this.port = port;
         listener = PrivateListener.open(path);
+    }
+
+    /** Starts to serve, once. A later restore of the port would drop what a client has sent. */
+    public void start() {
         Thread.ofPlatform().daemon().name("queztl-port-" + port.name()).start(this::serve);
     }
 

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -57,6 +58,9 @@ public final class VirtioVsock extends VirtioDevice implements Snapshottable<Vir
     /** Packets of the guest's that are taken before it is its other queue's turn. */
     private static final int TURN = 64;
 
+    /** How long packets are held for a driver that ignores events. */
+    private static final int HOLD_SECONDS = 20;
+
     private static final int FIRST_HOST_PORT = 1 << 30;
 
     /** Guards everything below. */
@@ -72,6 +76,11 @@ public final class VirtioVsock extends VirtioDevice implements Snapshottable<Vir
     private final ArrayDeque<Reset> resets = new ArrayDeque<>();
     private int nextHostPort = FIRST_HOST_PORT;
     private boolean connectionsLost;
+
+    /** The guest has yet to handle a transport reset, which would end new connections too. */
+    private boolean holdsPackets;
+
+    private int heldSeconds;
 
     /**
      * @param name for threads and messages
@@ -95,6 +104,10 @@ public final class VirtioVsock extends VirtioDevice implements Snapshottable<Vir
         setConfig(0, 8, guestCid);
         this.compute = compute;
         host = path == null ? null : new VsockHost(this, path);
+    }
+
+    /** Starts to serve the host's sockets, once. Clients wait until then, as during a restore. */
+    public void serveHost() {
         if (host != null) {
             host.start();
         }
@@ -337,8 +350,13 @@ public final class VirtioVsock extends VirtioDevice implements Snapshottable<Vir
         kick(TO_GUEST);
     }
 
-    /** Gives up connections that the guest has not answered in time. */
+    /** Gives up what the guest has not answered in time; called once a second. */
     void expire(long now) {
+        if (holdsPackets
+                && !(ready.isEmpty() && resets.isEmpty())
+                && ++heldSeconds > HOLD_SECONDS) {
+            releasePackets();
+        }
         for (VsockConnection c : connections.values().toArray(VsockConnection[]::new)) {
             if (c.connecting && now - c.deadline > 0) {
                 reset(c);
@@ -377,7 +395,7 @@ public final class VirtioVsock extends VirtioDevice implements Snapshottable<Vir
             while (!ready.isEmpty() && ready.peek().gone) {
                 ready.poll();
             }
-            return !resets.isEmpty() || !ready.isEmpty();
+            return !holdsPackets && (!resets.isEmpty() || !ready.isEmpty());
         }
     }
 
@@ -482,24 +500,42 @@ public final class VirtioVsock extends VirtioDevice implements Snapshottable<Vir
         chain.write32(forwarded);
     }
 
+    /**
+     * Posts the transport reset, and returns the other event buffers empty. The next buffer that
+     * the driver supplies then shows that it has handled the event.
+     */
     private void events(Virtqueue ring) {
-        do {
-            ring.disableNotifications();
-            while (eventWaits() && ring.pop(chain)) {
-                chain.write32(EVENT_TRANSPORT_RESET);
-                ring.push(chain, chain.written());
-                complete(EVENTS, ring);
-                synchronized (table) {
-                    connectionsLost = false;
-                }
+        if (eventWaits()) {
+            boolean _ = ring.enableNotifications();
+            if (!ring.pop(chain)) {
+                return;
             }
-        } while (ring.enableNotifications() && eventWaits());
+            chain.write32(EVENT_TRANSPORT_RESET);
+            ring.push(chain, chain.written());
+            for (int i = 1; i < ring.size() && ring.pop(chain); i++) {
+                ring.push(chain, 0);
+            }
+            synchronized (table) {
+                connectionsLost = false;
+            }
+            complete(EVENTS, ring);
+        }
+        if (ring.enableNotifications()) {
+            releasePackets();
+        }
     }
 
     private boolean eventWaits() {
         synchronized (table) {
             return connectionsLost;
         }
+    }
+
+    private void releasePackets() {
+        synchronized (table) {
+            holdsPackets = false;
+        }
+        kick(TO_GUEST);
     }
 
     // ---- reset, snapshot, end
@@ -509,6 +545,7 @@ public final class VirtioVsock extends VirtioDevice implements Snapshottable<Vir
         synchronized (table) {
             closeAll();
             connectionsLost = false;
+            holdsPackets = false;
         }
     }
 
@@ -591,6 +628,11 @@ public final class VirtioVsock extends VirtioDevice implements Snapshottable<Vir
                 connections.values().removeIf(c -> c.gone = c.end instanceof VsockPeer.Compute);
                 closeAll();
                 connectionsLost = state.connectionsLost();
+                holdsPackets = connectionsLost && host != null;
+                heldSeconds = 0;
+                // The guest may still have sockets with the ports that the saved device gave out.
+                nextHostPort =
+                        FIRST_HOST_PORT + ThreadLocalRandom.current().nextInt(FIRST_HOST_PORT);
                 if (compute != null) {
                     restoreStreams(compute, state);
                 }

@@ -240,6 +240,7 @@ class VirtioConsoleTest extends VirtioDeviceContract {
         handshake();
         tell(1, ConsoleLayout.PORT_OPEN, 1);
         try (PortSocket socket = new PortSocket(agent, path)) {
+            socket.start();
             assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(path)))
                     .isEqualTo("rw-------");
             for (int round = 0; round < 2; round++) {

@@ -57,7 +57,9 @@ class VirtioVsockTest extends VirtioDeviceContract {
 
     @Override
     protected VirtioDevice create(GuestMemory ram) throws Exception {
-        return new VirtioVsock("vsock", ram, CID, folder.resolve("v"), null);
+        VirtioVsock vsock = new VirtioVsock("vsock", ram, CID, folder.resolve("v"), null);
+        vsock.serveHost();
+        return vsock;
     }
 
     @Override
@@ -362,6 +364,32 @@ class VirtioVsockTest extends VirtioDeviceContract {
         assertThat(await(VsockLayout.EVENTS).written()).isEqualTo(4);
         assertThat(memory.read32(IN)).isZero();
         assertThat(((VirtioVsockState) state(device)).connectionsLost()).isFalse();
+    }
+
+    @Test
+    @Timeout(120)
+    void connectionAfterRestore_waitsUntilTheGuestHasHandledTheReset() throws Exception {
+        connected();
+        List<Buffer> event = List.of(new Buffer(IN + 0x2000, 4, true));
+        queues[VsockLayout.EVENTS].add(event);
+        queues[VsockLayout.EVENTS].add(event);
+        restore(device, state(device));
+        registers.notifyQueue(VsockLayout.EVENTS);
+        assertThat(await(VsockLayout.EVENTS).written()).isEqualTo(4);
+        assertThat(await(VsockLayout.EVENTS).written()).isZero();
+
+        memory.write16(IN + 30, 0);
+        queues[VsockLayout.TO_GUEST].add(List.of(new Buffer(IN, 4096, true)));
+        send(VsockLayout.REQUEST);
+        // One worker serves all queues, so that to the guest has had its turn after these.
+        send(VsockLayout.CREDIT_UPDATE);
+        send(VsockLayout.CREDIT_UPDATE);
+        assertThat(memory.read16(IN + 30)).isZero();
+
+        queues[VsockLayout.EVENTS].add(event);
+        registers.notifyQueue(VsockLayout.EVENTS);
+        await(VsockLayout.TO_GUEST);
+        assertThat(memory.read16(IN + 30)).isEqualTo(VsockLayout.RESPONSE);
     }
 
     @Test
