@@ -285,6 +285,8 @@ class DeviceChangeTest extends ClusterFixture {
         node(2).done("snapshot", "vm", "changed");
         first().remove("vm", true);
         node(2).done("restore", "-d", "--name=copy", "changed");
+        // It gets another host port if the cluster has yet to release that of the removed VM.
+        port = Integer.parseInt(node(2).done("ps").replaceFirst("(?s).*:(\\d+)->7/tcp.*", "$1"));
         assertChanged("copy", port);
         // A rollback takes the size from the definition, which the restore has written.
         node(2).done("update", "copy", "--limit=cpu=0");
