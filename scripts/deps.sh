@@ -97,6 +97,7 @@ long fish fish
 long npm npm
 long dockerd docker.io
 long numactl numactl
+long kexec kexec-tools
 long newuidmap uidmap
 long mkfs.exfat exfatprogs
 long clpeak clpeak

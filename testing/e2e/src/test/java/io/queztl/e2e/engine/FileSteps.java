@@ -20,15 +20,26 @@ record FileSteps(Random random, Names names, String name) {
     }
 
     private Step step(String kind, String path, String detail, Step.Action action) {
-boolean volume = path.startsWith("/vol");
-return new Step(kind, name, path + " " + detail, volume, (engine, seen) -> {
-if (volume && engine.state(name).equals("created") && engine.inspect(name).path("Mounts").findValuesAsString("Destination").contains("/vol")) {
-// Docker fills a volume when the container is created, and podman when it starts.
-seen.circumstance("before podman fills it");
-seen.ignoreAll();
-}
-action.perform(engine, seen);
-});
+        boolean volume = path.startsWith("/vol");
+        return new Step(
+                kind,
+                name,
+                path + " " + detail,
+                volume,
+                (engine, seen) -> {
+                    if (volume
+                            && engine.state(name).equals("created")
+                            && engine.inspect(name)
+                                    .path("Mounts")
+                                    .findValuesAsString("Destination")
+                                    .contains("/vol")) {
+                        // Docker fills a volume when the container is created, and podman when it
+                        // starts.
+                        seen.circumstance("before podman fills it");
+                        seen.ignoreAll();
+                    }
+                    action.perform(engine, seen);
+                });
     }
 
     Step write() {

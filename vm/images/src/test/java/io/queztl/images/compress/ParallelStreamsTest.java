@@ -42,7 +42,8 @@ class ParallelStreamsTest {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {0, 1, PIECE - 1, PIECE, PIECE + 1, ReadAheadInputStream.PIECE, 7 * PIECE + 5})
+    @ValueSource(
+            ints = {0, 1, PIECE - 1, PIECE, PIECE + 1, ReadAheadInputStream.PIECE, 7 * PIECE + 5})
     void anyLength_comesBack_andIsCompressedAlikeForAnyWrites(int length) throws IOException {
         byte[] data = data(length);
         byte[] gzip = compress(data, 1001);
