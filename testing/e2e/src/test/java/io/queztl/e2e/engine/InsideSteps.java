@@ -6,6 +6,8 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -146,51 +148,55 @@ record InsideSteps(Random random, String name) {
                 """);
     }
 
-    /** Asks another container for its page, in each way that their common networks offer. */
+    /** Asks each container for its page, in each way that their common networks offer. */
     Step peer() {
-        String other = Names.any(random, Names.CONTAINERS);
+        List<String> all = new ArrayList<>(Names.CONTAINERS);
+        Collections.rotate(all, random.nextInt(all.size()));
         return new Step(
                 "peer",
                 name,
-                other,
+                all.toString(),
                 true,
                 (engine, seen) -> {
-                    JsonNode peer = engine.inspect(other);
-                    if (!engine.state(other).equals("running")
-                            || !engine.state(name).equals("running")) {
-                        return;
-                    }
-                    JsonNode own = engine.inspect(name).at("/NetworkSettings/Networks");
-                    for (String network : Names.NETWORKS) {
-                        JsonNode endpoint = peer.at("/NetworkSettings/Networks/" + network);
-                        if (!own.has(network) || endpoint.isMissingNode()) {
-                            continue;
-                        }
-                        int port = ContainerOptions.PORT;
-                        lookUp(engine, seen, other, peer);
-                        fetch(
-                                engine,
-                                seen,
-                                "by address in " + network,
-                                endpoint.path("IPAddress").asString("") + ":" + port);
-                        if (endpoint.path("Aliases").toString().contains("alias-" + other)) {
-                            lookUp(engine, seen, "alias-" + other, peer);
-                        }
-                        // Podman does not lead a container to its own port.
-                        if (!other.equals(name)
-                                && publishedPort(peer) > 0
-                                && own.size() == 1
-                                && peer.at("/NetworkSettings/Networks").size() == 1) {
-                            fetch(
-                                    engine,
-                                    seen,
-                                    "by the gateway",
-                                    endpoint.path("Gateway").asString("")
-                                            + ":"
-                                            + publishedPort(peer));
-                        }
+                    for (String other : all) {
+                        reach(engine, seen, other);
                     }
                 });
+    }
+
+    private void reach(Engine engine, Observation seen, String other) throws IOException {
+        JsonNode peer = engine.inspect(other);
+        if (!engine.state(other).equals("running") || !engine.state(name).equals("running")) {
+            return;
+        }
+        JsonNode own = engine.inspect(name).at("/NetworkSettings/Networks");
+        for (String network : Names.NETWORKS) {
+            JsonNode endpoint = peer.at("/NetworkSettings/Networks/" + network);
+            if (!own.has(network) || endpoint.isMissingNode()) {
+                continue;
+            }
+            int port = ContainerOptions.PORT;
+            lookUp(engine, seen, other, peer);
+            fetch(
+                    engine,
+                    seen,
+                    other + " by address in " + network,
+                    endpoint.path("IPAddress").asString("") + ":" + port);
+            if (endpoint.path("Aliases").toString().contains("alias-" + other)) {
+                lookUp(engine, seen, "alias-" + other, peer);
+            }
+            // Podman does not lead a container to its own port.
+            if (!other.equals(name)
+                    && publishedPort(peer) > 0
+                    && own.size() == 1
+                    && peer.at("/NetworkSettings/Networks").size() == 1) {
+                fetch(
+                        engine,
+                        seen,
+                        other + " by the gateway",
+                        endpoint.path("Gateway").asString("") + ":" + publishedPort(peer));
+            }
+        }
     }
 
     /** Docker's documentation is the oracle here, since podman's DNS server is unreliable. */

@@ -106,7 +106,7 @@ class PodmanOracleTest {
                                         "limits on running: memory in sysinfo \\(none\\): .*",
                                         "clocks on running: the pause has counted: false.*",
                                         "(commit|export|diff) on (created|exited): status: 501.*",
-                                        "peer on running: by the gateway: failed.*",
+                                        "peer on running: s. by the gateway: failed.*",
                                         "host edit on running: after: .*")
                                 .map(Pattern::compile)
                                 .toList());

@@ -69,6 +69,9 @@ public final class Endpoint implements AutoCloseable {
     private final Runnable flusher = this::flush;
     private final Runnable socketTaker = this::takeSocket;
 
+    /** Guarded by {@code held}, and created when it is first needed. */
+    private @Nullable OffloadFinisher loopFinisher;
+
     private volatile Notice.Kind presence;
     private volatile boolean forwarding;
     private volatile long lastForwarded;
@@ -425,6 +428,44 @@ public final class Endpoint implements AutoCloseable {
         return true;
     }
 
+    /** Whether this is the VM's address in the network, and the guest has another. */
+    public boolean isTranslated(int address) {
+        return address == self.address() && address != inside;
+    }
+
+    /**
+     * Returns a packet that the guest has sent to its {@linkplain #isTranslated translated
+     * address}. It comes from that address, so that the answer takes the same way.
+     */
+    public void loopBack(ByteBuffer packet) {
+        if (!MeshPackets.isValid(packet) || MeshPackets.source(packet) != inside) {
+            dropped.incrementAndGet();
+            return;
+        }
+        int at = packet.position() + MeshPackets.NETWORK;
+        AddressTranslation.replace(packet, at, AddressTranslation.SOURCE, self.address());
+        AddressTranslation.replace(packet, at, AddressTranslation.DESTINATION, inside);
+        setMacs(packet, mac.getAsLong());
+        synchronized (held) {
+            if (loopFinisher == null) {
+                loopFinisher = new OffloadFinisher();
+            }
+            // The guest's own thread must not wait for the guest's buffers.
+            boolean valid =
+                    loopFinisher.finish(
+                            packet,
+                            guestOffloads,
+                            each -> {
+                                if (!held.deliver(each)) {
+                                    dropped.incrementAndGet();
+                                }
+                            });
+            if (!valid) {
+                dropped.incrementAndGet();
+            }
+        }
+    }
+
     /**
      * Whether a frame of the guest is IPv6, or has a link-local address: see {@link #sendExtra}.
      */
@@ -665,10 +706,14 @@ public final class Endpoint implements AutoCloseable {
         return finish(frame, target);
     }
 
-    private boolean finish(ByteBuffer packet, long target) {
+    private void setMacs(ByteBuffer packet, long target) {
         int ethernet = packet.position() + MeshPackets.ETHERNET;
         packet.putLong(ethernet, target << 16 | gatewayMac >>> 32);
         packet.putInt(ethernet + 8, (int) gatewayMac);
+    }
+
+    private boolean finish(ByteBuffer packet, long target) {
+        setMacs(packet, target);
         return finisher.finish(packet, guestOffloads, toGuest);
     }
 

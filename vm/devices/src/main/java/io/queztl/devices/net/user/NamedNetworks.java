@@ -110,10 +110,10 @@ final class NamedNetworks {
         all.forEach(Endpoint::receiverReady);
     }
 
-    /** Whether another VM has an address. */
+    /** Whether another VM has an address, or this one does while its guest has another. */
     boolean reaches(IpAddress address) {
         for (Endpoint each : all) {
-            if (each.reaches(address)) {
+            if (each.reaches(address) || address.isV4() && each.isTranslated(address.v4())) {
                 return true;
             }
         }
@@ -177,6 +177,10 @@ final class NamedNetworks {
             Endpoint each = networks.get(i);
             if (each.reaches(to)) {
                 return each.send(packet, to);
+            }
+            if (each.isTranslated(to)) {
+                each.loopBack(packet);
+                return true;
             }
             if (each.equals(home) && each.isGroup(to)) {
                 boolean _ = each.send(packet, to);

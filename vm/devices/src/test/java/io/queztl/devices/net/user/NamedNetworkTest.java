@@ -375,6 +375,8 @@ class NamedNetworkTest {
         assertThat(heard(web, 5)).isEqualTo("10.89.7.3 to 10.89.7.2: odd");
         web.udp(address(web), 5, address(late), 1, text("answer"));
         assertThat(heard(late, 1)).isEqualTo("10.89.7.2 to 10.0.2.15: answer");
+        late.udp(TestGuest.ADDRESS, 1, address(late), 2, text("itself"));
+        assertThat(heard(late, 2)).isEqualTo("10.89.7.3 to 10.0.2.15: itself");
         late.network.disconnect(endpoint);
         assertThat(members(lab())).containsExactly("10.89.7.2 web");
     }
