@@ -12,7 +12,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Describes where the threads of a process are. */
-final class Stacks {
+public final class Stacks {
     /** A JVM that is stopped or hangs at a safepoint does not answer. */
     private static final int JCMD_SECONDS = 15;
 
@@ -31,7 +31,7 @@ final class Stacks {
     }
 
     /** The kernel's view of each thread, and the stacks of a JVM. */
-    static String of(ProcessHandle process) {
+    public static String of(ProcessHandle process) {
         String command = read(file(process, "cmdline")).replace('\0', ' ').strip();
         String text = "--- process %d: %s\n".formatted(process.pid(), command);
         try {

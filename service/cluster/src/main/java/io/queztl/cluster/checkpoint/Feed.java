@@ -38,6 +38,7 @@ final class Feed implements AutoCloseable {
     private final Semaphore wakeUps = new Semaphore(0);
     private volatile boolean closed;
     private volatile @Nullable Shipment sending;
+    private volatile @Nullable Capture reading;
     private @Nullable Supply supply;
 
     /** What a feed needs from, and reports to, the protection of its VM. */
@@ -75,6 +76,13 @@ final class Feed implements AutoCloseable {
     /** Takes the next checkpoint without waiting for its time. */
     void wake() {
         wakeUps.release();
+    }
+
+    /** Ends a wait for the process of a VM that has stopped; reads from it have no time limit. */
+    void disconnect() {
+        if (reading instanceof Capture capture) {
+            capture.disconnect();
+        }
     }
 
     private void run() {
@@ -139,6 +147,7 @@ final class Feed implements AutoCloseable {
                         cluster.local(),
                         stored,
                         () -> CheckpointPlan.of(cluster.local(), stored, Action.FAIL_OVER))) {
+            reading = capture;
             CheckpointPlan plan = capture.plan();
             if (supply == null || !supply.covers(plan)) {
                 supply = supply(shipment, plan, stored);
@@ -172,6 +181,8 @@ final class Feed implements AutoCloseable {
                         capture::confirm);
             }
             return next;
+        } finally {
+            reading = null;
         }
     }
 

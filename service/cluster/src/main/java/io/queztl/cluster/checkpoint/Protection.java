@@ -107,6 +107,9 @@ final class Protection implements Feed.Listener, AutoCloseable {
         confirmed.keySet().retainAll(targets);
         troubles.values()
                 .removeIf(trouble -> System.nanoTime() - trouble.last() > AVOIDED.toNanos());
+        if (!vm.running()) {
+            feeds.values().forEach(Feed::disconnect);
+        }
         // A stop is followed by a last checkpoint at once.
         Object now = List.of(vm.running(), interval(state));
         if (!now.equals(phase)) {

@@ -8,6 +8,7 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.ProcessText;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
+import io.queztl.limits.Stacks;
 import io.queztl.node.DemoCluster;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.VmStore;
@@ -136,11 +137,14 @@ public final class TestCluster implements AutoCloseable {
                 () -> daemons.stream().allMatch(each -> ProcessText.environment(each).isEmpty()));
     }
 
-    /** Waits for a condition; a failure shows the ends of the daemons' logs. */
+    /** Waits for a condition; a failure shows the daemons' stacks and the ends of their logs. */
     public void await(String what, Callable<Boolean> condition) throws Exception {
         long end = System.nanoTime() + PATIENCE.toNanos();
         while (!condition.call()) {
             if (System.nanoTime() - end > 0) {
+                for (int i = 1; i <= size; i++) {
+                    processes(i, "daemon").forEach(each -> System.out.print(Stacks.of(each)));
+                }
                 throw new AssertionError("timed out waiting for " + what + "\n" + logs());
             }
             Thread.sleep(200);
