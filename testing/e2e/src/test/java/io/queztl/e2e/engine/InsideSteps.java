@@ -199,7 +199,7 @@ record InsideSteps(Random random, String name) {
         }
     }
 
-    /** Docker's documentation is the oracle here, since podman's DNS server is unreliable. */
+    /** Docker's documentation is the oracle here, since all podmans share one DNS server. */
     private void lookUp(Engine engine, Observation seen, String word, JsonNode peer)
             throws IOException {
         boolean found = true;
