@@ -5,7 +5,7 @@ import io.queztl.base.files.Home;
 import io.queztl.linux.Broker;
 import org.jspecify.annotations.Nullable;
 
-/** The values of {@code QUEZTL_CONFINE} ({@code docs/use/security.md}). */
+/** The values of {@code QUEZTL_CONFINE} ({@code docs/concepts/security.md}). */
 public enum ConfinementMode {
     OFF,
     /** As much as the host offers. */

@@ -3,7 +3,8 @@ package io.queztl.e2e.docker;
 /**
  * Where buildah 1.28 departs from Docker's Dockerfile reference. In a generated case with such a
  * construct, Queztl builds the Dockerfile as it is, and buildah builds one that spells out what the
- * reference says. The images must still be equal. {@code docs/use/dockerfile.md} lists the rules.
+ * reference says. The images must still be equal. {@code docs/reference/dockerfile.md} lists the
+ * rules.
  */
 enum BuildahDifference {
     /** "Environment replacement": the modifiers without a colon, and those with a pattern. */

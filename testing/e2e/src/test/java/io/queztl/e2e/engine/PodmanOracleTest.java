@@ -125,7 +125,7 @@ class PodmanOracleTest {
     /** With {@code -Dqueztl.update}, it rewrites the list. */
     @Test
     void manual_listsTheDifferences() throws Exception {
-        Path page = Launcher.ROOT.resolve("docs/use/docker.md");
+        Path page = Launcher.ROOT.resolve("docs/reference/docker-differences.md");
         String text = Files.readString(page);
         String generated =
                 text.replaceFirst(

@@ -27,7 +27,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 
 /**
- * The example of {@code docs/use/java-machine.md}. It runs in a network namespace, with its TAP
+ * The example of {@code docs/use/java.md}. It runs in a network namespace, with its TAP
  * interfaces.
  */
 public class OwnMachineTest extends OwnFoldersFixture {
