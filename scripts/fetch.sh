@@ -1,6 +1,6 @@
 #!/bin/sh
 # 'fetch.sh jdk' and 'fetch.sh maven' download that tool into the user's cache, without root: with apt,
-# else with conda, else as its maker's archive. docs/use/first-steps.md has the settings.
+# else with conda, else as its maker's archive. docs/reference/variables.md has the settings.
 #
 # Each run works in a folder of its own. Its last step creates the link by which others find the tool,
 # so nothing that is incomplete is ever used. Every message is a line that starts with "queztl: ".

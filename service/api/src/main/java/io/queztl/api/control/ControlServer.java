@@ -16,9 +16,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Serves the control socket of one VM ({@code docs/use/control.md}). Each connection has its own
- * thread, so that a stalled client blocks no other. When there are too many connections, the one
- * that has been idle longest is closed.
+ * Serves the control socket of one VM ({@code docs/reference/control-socket.md}). Each connection
+ * has its own thread, so that a stalled client blocks no other. When there are too many
+ * connections, the one that has been idle longest is closed.
  */
 public final class ControlServer implements AutoCloseable {
     private static final int MAX_CONNECTIONS = 64;

@@ -13,8 +13,9 @@ import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Serves the operations on a VM's control socket ({@code docs/use/control.md}): decodes each
- * request and passes it to the class that does that job. Each connection has its own thread.
+ * Serves the operations on a VM's control socket ({@code docs/reference/control-socket.md}):
+ * decodes each request and passes it to the class that does that job. Each connection has its own
+ * thread.
  */
 public final class ControlService implements ControlServer.Handler {
     private final RunningVm vm;

@@ -23,7 +23,7 @@ class WebConsoleTest {
         Launcher unpacked = Launcher.ofPackage(folder.resolve("package"));
         for (String file :
                 List.of(
-                        "docs/use/first-steps.md",
+                        "docs/use/install.md",
                         "licenses/NOTICES.txt",
                         "runtime/legal",
                         "share/zsh/vendor-completions/_queztl")) {
