@@ -1,4 +1,4 @@
-# Alert rules for a job "queztl" that scrapes every node (docs/use/production.md).
+# Alert rules for a job "queztl" that scrapes every node (docs/use/observability.md).
 groups:
   - name: queztl
     rules:

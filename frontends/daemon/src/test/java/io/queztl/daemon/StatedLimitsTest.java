@@ -34,7 +34,7 @@ class StatedLimitsTest {
     void manual_hasEveryLimit() throws Exception {
         Map<String, Long> stated = new HashMap<>();
         Pattern.compile("(?m)^\\| `(\\w+)` \\| ([0-9,]+) \\|")
-                .matcher(Files.readString(Path.of("../../docs/use/daemon.md")))
+                .matcher(Files.readString(Path.of("../../docs/reference/limits.md")))
                 .results()
                 .forEach(row ->
                         stated.put(row.group(1), Long.valueOf(row.group(2).replace(",", ""))));

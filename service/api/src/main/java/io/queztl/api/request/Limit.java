@@ -4,8 +4,8 @@ import io.queztl.api.spec.ImageReference;
 import io.queztl.base.json.Json;
 
 /**
- * The limits of both APIs. {@code docs/use/daemon.md} and {@code x-limits} in {@code openapi.json}
- * explain each under its name in lower case; a test keeps all three equal.
+ * The limits of both APIs. {@code docs/reference/limits.md} and {@code x-limits} in {@code
+ * openapi.json} explain each under its name in lower case; a test keeps all three equal.
  */
 public enum Limit {
     ACTIVE_CONNECTIONS(1024),

@@ -57,7 +57,7 @@ class PrometheusTest extends OwnFoldersFixture {
                 "https://" + address + "/health");
 
         String page =
-                Files.readString(Launcher.ROOT.resolve("docs/use/production.md"))
+                Files.readString(Launcher.ROOT.resolve("docs/use/observability.md"))
                         .replaceFirst("(?s).*?```yaml\n(.*?)```.*", "$1")
                         .replaceFirst("targets: \\[.*?]", "targets: ['" + address + "']");
         String distrusting =

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * What can be seen of the software CPU of one VM: counters always, and what it was asked for before
- * the VM was made. Any thread may ask; {@code docs/use/observability.md} explains all of it.
+ * the VM was made. Any thread may ask; {@code docs/reference/counters.md} explains all of it.
  */
 public final class Instrumentation {
     /** How the exceptions of the CPU are called, by vector (SDM volume 3, table 6-1). */
