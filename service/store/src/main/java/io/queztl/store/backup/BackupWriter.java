@@ -25,6 +25,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Writes one backup. It only adds files, so no failure harms an earlier backup. */
 public final class BackupWriter implements Closeable {
+    private static final String PRECEDENT_GONE = "an earlier backup was deleted meanwhile";
+
     private final Repository repository;
     private final String subject;
     private final @Nullable String schedule;
@@ -186,6 +188,13 @@ public final class BackupWriter implements Closeable {
         byte[] encoded = manifest.encode();
         Repository.checkManifestSize(name, encoded.length);
         Files.write(repository.storage.draft(name + Repository.MANIFEST), encoded);
+        if (!earlier.used.isEmpty()) {
+            // A manifest that has to be withdrawn stays, damaged, if this process dies first.
+            repository.refresh();
+            if (!earlier.used.stream().allMatch(repository::has)) {
+                throw new DamagedBackupException(PRECEDENT_GONE);
+            }
+        }
         repository.pulse.beat();
         mayBeCommitted = true;
         repository.storage.publish(name + Repository.MANIFEST);
@@ -198,7 +207,7 @@ public final class BackupWriter implements Closeable {
         if (!earlier.used.stream().allMatch(repository::has)) {
             // It stays until it has a successor: a retention may have made room for it.
             repository.doubtful.add(name);
-            throw new DamagedBackupException("an earlier backup was deleted meanwhile");
+            throw new DamagedBackupException(PRECEDENT_GONE);
         }
         if (!repository.doubtful.isEmpty()) {
             new Pruner(repository, _ -> {}).withdraw(repository.doubtful);

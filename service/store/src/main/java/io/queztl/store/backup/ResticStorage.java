@@ -36,6 +36,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Backups in a repository of restic: each file is a snapshot with the tag {@code queztl}. */
 final class ResticStorage implements Storage {
@@ -62,6 +63,9 @@ final class ResticStorage implements Storage {
 
     private final Path work;
 
+    /** The repository, if that is a folder. */
+    private final @Nullable Path folder;
+
     /** Each command takes about a second, so manifests are cached here, by their snapshots' ids. */
     private final Path manifests;
 
@@ -83,6 +87,11 @@ final class ResticStorage implements Storage {
     ResticStorage(BackupPlace place, Home home, boolean uncached, InstantSource clock, Pulse pulse)
             throws IOException {
         this.clock = clock;
+        folder =
+                place.repository() instanceof String repository
+                                && repository.matches("(local:)?/.*")
+                        ? Path.of(repository.replaceFirst("^local:", ""))
+                        : null;
         Path cache = DataFolder.createPrivate(CacheFolder.of(home).root().resolve("backups"));
         work = WorkFolder.make(cache, ".new-");
         manifests = uncached ? work : cache;
@@ -94,13 +103,13 @@ final class ResticStorage implements Storage {
      * restic takes no lock for this, and two hosts that do it together ruin the repository. In a
      * folder, which they may share by a network file system, they take one of Queztl's.
      */
-    void create(String repository, Pulse pulse) throws IOException {
+    void create(Pulse pulse) throws IOException {
         restic.requireUsable();
-        if (!repository.matches("(local:)?/.*")) {
+        if (folder == null) {
             init();
             return;
         }
-        Path folder = DataFolder.createPrivate(Path.of(repository.replaceFirst("^local:", "")));
+        DataFolder.createPrivate(folder);
         try (LockFile _ = awaitLock(folder.resolve(INIT_LOCK), pulse)) {
             if (Files.notExists(folder.resolve("config"))) {
                 init();
@@ -265,6 +274,10 @@ final class ResticStorage implements Storage {
             List<String> command = new ArrayList<>(List.of("forget"));
             command.addAll(ids.subList(i, Math.min(ids.size(), i + IDS_PER_COMMAND)));
             program.run(limit, null, command);
+        }
+        if (folder != null && !ids.isEmpty()) {
+            // restic does not sync a deletion, which a power cut would then undo.
+            DurableFiles.syncFolder(folder.resolve("snapshots"));
         }
         for (String id : ids) {
             Files.deleteIfExists(manifests.resolve(id));

@@ -32,12 +32,12 @@ public interface Storages {
 
             @Override
             public void create(BackupPlace place, Pulse pulse) throws IOException {
-                if (!(place.repository() instanceof String repository)) {
+                if (place.repository() == null) {
                     FolderStorage.create(Path.of(place.location()));
                     return;
                 }
                 try (ResticStorage storage = new ResticStorage(place, home, false, clock, pulse)) {
-                    storage.create(repository, pulse);
+                    storage.create(pulse);
                 }
             }
         };

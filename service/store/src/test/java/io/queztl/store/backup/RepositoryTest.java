@@ -358,6 +358,25 @@ class RepositoryTest {
     }
 
     @Test
+    void precedentDeletedMeanwhile_leavesNoDamagedBackup_ifTheWriterDies() throws IOException {
+        String first = backUp(open()).name();
+        Callable<?> kill =
+                () -> {
+                    throw new IOException("killed");
+                };
+        try (Repository repository = before("delete", kill);
+                Repository other = open();
+                BackupWriter writer = new BackupWriter(repository, "db", null, false)) {
+            Manifest.Vm vm = store(writer);
+            new Pruner(other, _ -> {}).remove(List.of(first));
+            assertThatThrownBy(() -> commit(writer, vm)).isInstanceOf(IOException.class);
+        } catch (IOException e) {
+            assertThat(e).hasMessage("killed");
+        }
+        assertThat(names()).isEmpty();
+    }
+
+    @Test
     void pruneBesideABackup_leavesItsPacks() throws IOException {
         backUp(open());
         disk[0] = 2;
