@@ -133,7 +133,7 @@ public final class DevicePlan {
 
     /** Returns why none of a VM's devices can be changed; null if they can. */
     static @Nullable String obstacle(StoredVm vm, VmDefinition definition) {
-        if (Files.exists(vm.folder().resolve(VmDamage.CONTAINER))) {
+        if (Files.exists(vm.folder().resolve(StoredVm.CONTAINER))) {
             return "it is a container of Docker's API; create it again with other options";
         }
         if (definition.placement().group() != null) {

@@ -164,7 +164,7 @@ final class LocalVolumes implements VolumeService {
                 if (!uses(vm, name)) {
                     continue;
                 }
-                if (Files.exists(vm.folder().resolve(VmDamage.CONTAINER))) {
+                if (Files.exists(vm.folder().resolve(StoredVm.CONTAINER))) {
                     throw cannotRename(
                             name,
                             "the Docker container '%s' uses it; remove that first"

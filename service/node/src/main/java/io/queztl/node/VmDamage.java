@@ -21,8 +21,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Checks whether the files of a persistent VM are usable, without reading the content of disks. */
 public final class VmDamage {
-    /** The file with a Docker client's request, in the folder of a VM that the client created. */
-    public static final String CONTAINER = "container.json";
 
     private VmDamage() {}
 
@@ -33,7 +31,7 @@ public final class VmDamage {
             damage = vm.runDamage();
         }
         // Only containers of Docker's clients have such an output file.
-        Path file = vm.folder().resolve(CONTAINER);
+        Path file = vm.folder().resolve(StoredVm.CONTAINER);
         return damage == null && (Files.exists(file) || Files.exists(OutputLog.file(vm)))
                 ? ofContainer(file)
                 : damage;
@@ -80,15 +78,18 @@ public final class VmDamage {
             return Json.parse(Files.readString(file)) instanceof Map<?, ?> members
                             && isKnown(members)
                     ? null
-                    : CONTAINER + " has an unknown form or version";
+                    : StoredVm.CONTAINER + " has an unknown form or version";
         } catch (NoSuchFileException e) {
-            return CONTAINER + " is missing";
+            return StoredVm.CONTAINER + " is missing";
         } catch (IOException | Json.SyntaxException e) {
-            return CONTAINER + " cannot be read: " + e.getMessage();
+            return StoredVm.CONTAINER + " cannot be read: " + e.getMessage();
         }
     }
 
-    /** Whether these members of {@link #CONTAINER} are of the version that this Queztl writes. */
+    /**
+     * Whether these members of {@link StoredVm#CONTAINER} are of the version that this Queztl
+     * writes.
+     */
     public static boolean isKnown(Map<?, ?> members) {
         return Long.valueOf(1).equals(members.get("version"))
                 && members.get("Image") instanceof String

@@ -13,6 +13,7 @@ import io.queztl.store.vm.VmLock;
 import io.queztl.store.vm.VmRun;
 import io.queztl.vmm.builder.Outcome;
 import java.io.IOException;
+import java.nio.file.Files;
 
 /** One run of a stored VM: locks it, runs it, and records how it has ended. */
 final class PersistentRun {
@@ -60,6 +61,12 @@ final class PersistentRun {
         if (ending.outcome() instanceof Outcome.Migrated) {
             lock.migrated();
             return status;
+        }
+        if (ending.outcome() instanceof Outcome.Stopped
+                && ending.commanded()
+                && Files.exists(lock.vm().folder().resolve(StoredVm.CONTAINER))) {
+            // Docker's clients know a container that was forced off by this status.
+            status = VmRun.KILLED;
         }
         if (ending.withHost() && !(ending.outcome() instanceof Outcome.NoRoom)) {
             // Not the command's status: every restart policy applies, also after an exit with 0.

@@ -38,7 +38,7 @@ import org.jspecify.annotations.Nullable;
  *     {@code Config}, {@code HostConfig}, {@code Mounts}
  */
 public record Container(StoredVm vm, JsonObject about, Home home) {
-    private static final String FILE = VmDamage.CONTAINER;
+    private static final String FILE = StoredVm.CONTAINER;
 
     /**
      * The container of a VM; null if the VM does not run an image's command, or has just been

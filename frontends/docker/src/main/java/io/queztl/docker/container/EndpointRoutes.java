@@ -2,6 +2,7 @@ package io.queztl.docker.container;
 
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.resource.NetworkService;
+import io.queztl.api.spec.VmSpec;
 import io.queztl.base.json.JsonObject;
 import io.queztl.devices.net.MacAddress;
 import io.queztl.docker.cluster.Engines;
@@ -96,7 +97,9 @@ public final class EndpointRoutes {
                         "endpoint with name %s already exists in network %s"
                                 .formatted(container.state().name(), network.name()));
             }
-            // Docker replaces the endpoint of a stopped container.
+            // Docker replaces the endpoint of a stopped container. A refusal must leave the old
+            // one.
+            VmSpec _ = here.spec().withoutNetwork(network.name()).withNetwork(membership);
             service(container).disconnect(here.id(), network.name());
         }
         service(container)

@@ -27,7 +27,6 @@ import io.queztl.guests.oci.RootDisk;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.linux.DataMap;
 import io.queztl.linux.DurableFiles;
-import io.queztl.node.VmDamage;
 import io.queztl.node.VmRegistry;
 import io.queztl.store.backup.ChunkStream;
 import io.queztl.store.backup.DamagedBackupException;
@@ -161,7 +160,7 @@ final class VmRestore implements AutoCloseable {
             Checkpoint.Target target = part.part().target();
             requireValid(CheckpointPlan.isValid(target, backup.contents().keySet()));
             if (target.kind() != Checkpoint.Kind.VOLUME && !isLog(target)) {
-                container |= target.name().equals(VmDamage.CONTAINER);
+                container |= target.name().equals(StoredVm.CONTAINER);
                 needed.add(part.data());
             }
         }
@@ -243,8 +242,8 @@ final class VmRestore implements AutoCloseable {
             spec.rename(
                     vm.chosen.manifest().id(), vm.id(), "guest", "surroundings", "relay", "ports");
         }
-        if (Files.exists(work.resolve(VmDamage.CONTAINER))) {
-            editContainer(work.resolve(VmDamage.CONTAINER), all);
+        if (Files.exists(work.resolve(StoredVm.CONTAINER))) {
+            editContainer(work.resolve(StoredVm.CONTAINER), all);
         }
     }
 

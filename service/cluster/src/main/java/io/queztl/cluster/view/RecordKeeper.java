@@ -264,7 +264,7 @@ final class RecordKeeper {
     }
 
     private static boolean isContainer(StoredVm vm) {
-        return Files.exists(vm.folder().resolve("container.json"));
+        return Files.exists(vm.folder().resolve(StoredVm.CONTAINER));
     }
 
     /** Gives a VM of this node a record unless it has one. */

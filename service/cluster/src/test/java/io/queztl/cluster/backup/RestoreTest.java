@@ -18,7 +18,6 @@ import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.ext4.Ext4Writer;
 import io.queztl.images.tree.FileTree;
 import io.queztl.images.tree.Spool;
-import io.queztl.node.VmDamage;
 import io.queztl.store.backup.Repository;
 import io.queztl.store.backup.Storage;
 import io.queztl.store.backup.Storages;
@@ -65,7 +64,7 @@ class RestoreTest extends BackupsFixture {
                 NetConfig.named("shop,alias=front")
                         .forwarding(PublishedPorts.parse(List.of("8080:80")));
         StoredVm web = define("web", SHOP, volume("uploads"), card);
-        Files.writeString(web.folder().resolve(VmDamage.CONTAINER), CONTAINER);
+        Files.writeString(web.folder().resolve(StoredVm.CONTAINER), CONTAINER);
         Files.writeString(define("worker", SHOP, volume("uploads")).log(), "the worker's log");
         define("other", Map.of());
         Files.writeString(order("uploads"), "older order");
@@ -129,7 +128,7 @@ class RestoreTest extends BackupsFixture {
         assertThat(spec("copy").networks())
                 .containsExactly(new Membership("shop", List.of(), null));
         assertThat(node.store().get("copy").metadata().labels()).isEmpty();
-        assertThat(node.store().get("copy").folder().resolve(VmDamage.CONTAINER))
+        assertThat(node.store().get("copy").folder().resolve(StoredVm.CONTAINER))
                 .content()
                 .contains("\"uploads-restored-1:/up:rw\"")
                 .doesNotContain("8080", "compose", "\"uploads\"");

@@ -69,7 +69,7 @@ public final class MigrationFiles {
     public String revision() throws IOException {
         MessageDigest hash = Sha256.create();
         hash.update(vm.title().getBytes(StandardCharsets.UTF_8));
-        for (String name : List.of(StoredVm.METADATA, StoredVm.DESCRIPTION, "container.json")) {
+        for (String name : List.of(StoredVm.METADATA, StoredVm.DESCRIPTION, StoredVm.CONTAINER)) {
             Path file = vm.folder().resolve(name);
             hash.update(Files.exists(file) ? Files.readAllBytes(file) : new byte[0]);
         }

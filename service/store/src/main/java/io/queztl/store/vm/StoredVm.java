@@ -27,6 +27,9 @@ import org.jspecify.annotations.Nullable;
  * @param folder holds all its files
  */
 public record StoredVm(String id, @Nullable String name, Path folder) implements Log.Subject {
+    /** The file with the request by which a client of Docker's API has created the VM. */
+    public static final String CONTAINER = "container.json";
+
     static final String METADATA = "vm.json";
     static final String DESCRIPTION = "spec.json";
     static final String RUN = "run.json";

@@ -66,7 +66,7 @@ public final class VmJournal {
         try {
             attributes.put("labels", vm.metadata().labels());
             // A container records its image's name as the client wrote it.
-            Path container = vm.folder().resolve("container.json");
+            Path container = vm.folder().resolve(StoredVm.CONTAINER);
             Object image =
                     Files.exists(container)
                             ? member(Json.parse(Files.readString(container)), "Image")

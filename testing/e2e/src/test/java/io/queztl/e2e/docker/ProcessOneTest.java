@@ -52,6 +52,13 @@ class ProcessOneTest extends DockerFixture {
     }
 
     @Test
+    void containerThatIsForcedOff_hasTheStatusOfAKilledOne() throws Exception {
+        done("run", "-d", "--name=box", image, "sleep", "1000");
+        own.done("stop", "--force", "box");
+        assertThat(done("wait", "box")).isEqualTo("137\n");
+    }
+
+    @Test
     @LongTest
     void cgroup_showsTheLimits_andFollowsAnUpdate() throws Exception {
         done("run", "-d", "--name=box", "-m=256m", "--cpus=0.9", image, "sleep", "1000");
