@@ -12,6 +12,7 @@ import java.util.stream.Stream;
 /**
  * The commands that the README and the pages of {@code docs} show: the lines of blocks marked
  * {@code sh}, and what stands in the text between backquotes, if it could be typed as it stands.
+ * {@link TranscriptsTest} runs the blocks that show their output.
  */
 final class PageExamples {
     /** In a text these stand for something else: {@code FILE}, {@code [OPTION]}, {@code …}. */
@@ -33,7 +34,11 @@ final class PageExamples {
     static List<Group> of(Path checkout) throws IOException {
         List<Path> pages = new ArrayList<>();
         try (Stream<Path> files = Files.walk(checkout.resolve("docs"))) {
-            files.filter(file -> file.toString().endsWith(".md")).sorted().forEach(pages::add);
+            files.filter(file -> file.toString().endsWith(".md"))
+                    // These repeat the commands' help, whose examples have their own test.
+                    .filter(file -> !file.startsWith(checkout.resolve("docs/reference/commands")))
+                    .sorted()
+                    .forEach(pages::add);
         }
         pages.addFirst(checkout.resolve("CONTRIBUTING.md"));
         pages.addFirst(checkout.resolve("README.md"));
@@ -46,7 +51,6 @@ final class PageExamples {
 
     private static void read(String page, List<String> lines, List<Group> groups) {
         boolean shell = false;
-        boolean transcript = false;
         boolean block = false;
         List<String> commands = new ArrayList<>();
         StringBuilder command = new StringBuilder();
@@ -58,12 +62,10 @@ final class PageExamples {
                     commands.clear();
                 }
                 block = !block;
-                transcript = block && line.strip().equals("```console");
-                shell = transcript || block && line.strip().equals("```sh");
-            } else if (transcript) {
-                if (line.startsWith("$ ")) {
-                    commands.add(line.substring(2));
-                }
+                shell =
+                        block
+                                && line.strip().equals("```sh")
+                                && !lines.get(i - 1).startsWith("<!-- file:");
             } else if (shell) {
                 String part = COMMENT.matcher(line).replaceFirst("").strip();
                 boolean more = part.endsWith("\\");

@@ -29,12 +29,11 @@ import org.apache.commons.compress.archivers.tar.TarConstants;
  * JVM; then the file that says which image a name is gets the name that the examples have.
  */
 public final class ExampleImages {
-    /** Reference as the store writes it, by the repository here. */
-    private static final Map<String, String> NAMES =
-            Map.of(
-                    "alpine", "docker.io/library/alpine:3.20",
-                    "ubuntu", "docker.io/library/ubuntu:22.04",
-                    "os", "registry.example/team/os:1");
+    private static final String ALPINE = "docker.io/library/alpine:3.20";
+    private static final String UBUNTU = "docker.io/library/ubuntu:22.04";
+    private static final List<String> NAMES = List.of(ALPINE, UBUNTU, "registry.example/team/os:1");
+    private static final List<String> STAND_INS =
+            List.of(ALPINE, UBUNTU, "docker.io/library/busybox:1.36");
 
     private static final List<String> PROGRAMS =
             List.of(
@@ -47,8 +46,11 @@ public final class ExampleImages {
 
     /** Serves one new image by any name, at a free port of this host. */
     public static HttpServer serve(Path busybox) throws IOException {
+        return serve(layer(Files.readAllBytes(busybox), FileTime.from(Instant.now()), PROGRAMS));
+    }
+
+    private static HttpServer serve(byte[] layer) throws IOException {
         Map<String, byte[]> files = new HashMap<>();
-        byte[] layer = layer(Files.readAllBytes(busybox), FileTime.from(Instant.now()));
         String sum = digest(layer);
         String config =
                 """
@@ -92,15 +94,30 @@ public final class ExampleImages {
      */
     public static void pull(Path cache, Path busybox, Map<String, String> environment)
             throws IOException, InterruptedException {
-        HttpServer server = serve(busybox);
+        pull(serve(busybox), cache, NAMES, environment);
+    }
+
+    /** Like {@link #pull}, for the manual's transcripts: these images have all of busybox. */
+    public static void pullStandIns(Path cache, Path busybox, Map<String, String> environment)
+            throws IOException, InterruptedException {
+        List<String> programs =
+                Tool.run("/bin/busybox", "--list")
+                        .lines()
+                        .filter(program -> !program.equals("busybox"))
+                        .toList();
+        byte[] layer = layer(Files.readAllBytes(busybox), FileTime.from(Instant.now()), programs);
+        pull(serve(layer), cache, STAND_INS, environment);
+    }
+
+    private static void pull(
+            HttpServer server, Path cache, List<String> references, Map<String, String> environment)
+            throws IOException, InterruptedException {
         try {
-            for (String name : NAMES.keySet()) {
-                pull("127.0.0.1:" + server.getAddress().getPort() + "/" + name + ":1", environment);
-            }
+            pull("127.0.0.1:" + server.getAddress().getPort() + "/example:1", environment);
         } finally {
             server.stop(0);
         }
-        rename(cache.resolve("queztl/images/names"));
+        rename(cache.resolve("queztl/images/names"), references);
     }
 
     private static void pull(String image, Map<String, String> environment)
@@ -110,7 +127,7 @@ public final class ExampleImages {
         Tool.run(builder);
     }
 
-    private static void rename(Path names) throws IOException {
+    private static void rename(Path names, List<String> references) throws IOException {
         List<Path> files;
         try (Stream<Path> all = Files.list(names)) {
             files = all.toList();
@@ -120,12 +137,12 @@ public final class ExampleImages {
             try (InputStream in = Files.newInputStream(file)) {
                 name.load(in);
             }
-            String repository = name.getProperty("reference").replaceAll(".*/|:1$", "");
-            String reference = NAMES.get(repository);
-            name.setProperty("reference", reference);
-            String sum = digest(reference.getBytes(StandardCharsets.UTF_8)).substring(7);
-            try (OutputStream out = Files.newOutputStream(names.resolve(sum + ".properties"))) {
-                name.store(out, null);
+            for (String reference : references) {
+                name.setProperty("reference", reference);
+                String sum = digest(reference.getBytes(StandardCharsets.UTF_8)).substring(7);
+                try (OutputStream out = Files.newOutputStream(names.resolve(sum + ".properties"))) {
+                    name.store(out, null);
+                }
             }
             Files.delete(file);
         }
@@ -136,10 +153,11 @@ public final class ExampleImages {
      * disk and its cached guests.
      */
     public static byte[] layer(byte[] busybox) throws IOException {
-        return layer(busybox, FileTime.from(Instant.parse("2026-01-01T00:00:00Z")));
+        return layer(busybox, FileTime.from(Instant.parse("2026-01-01T00:00:00Z")), PROGRAMS);
     }
 
-    private static byte[] layer(byte[] busybox, FileTime modified) throws IOException {
+    private static byte[] layer(byte[] busybox, FileTime modified, List<String> programs)
+            throws IOException {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         try (TarArchiveOutputStream tar =
                 new TarArchiveOutputStream(bytes) {
@@ -150,7 +168,7 @@ public final class ExampleImages {
                     }
                 }) {
             file(tar, "bin/busybox", busybox);
-            for (String program : PROGRAMS) {
+            for (String program : programs) {
                 TarArchiveEntry link = new TarArchiveEntry("bin/" + program, TarConstants.LF_LINK);
                 link.setLinkName("bin/busybox");
                 tar.putArchiveEntry(link);
