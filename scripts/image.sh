@@ -81,36 +81,13 @@ add_queztl() {
     rm -r "${root:?}/$installed/share"
     ln -s ../lib/queztl/queztl "$root/usr/bin/queztl"
     chmod -R u+w,a+rX "$root/$installed"
-    # The JVM accepts an AOT cache only if the jars' times are those of its training run.
-    find "$root/$installed" -exec touch -h -d "@$time" {} +
+    SOURCE_DATE_EPOCH=$time scripts/train-aot.sh "$root/$installed" "/$installed"
 }
 
 environment=(
     PATH=/usr/bin:/usr/sbin LANG=C.UTF-8 HOME=/var/lib/queztl XDG_DATA_HOME=/var/lib/queztl/data
     XDG_CACHE_HOME=/var/lib/queztl/cache XDG_RUNTIME_DIR=/tmp
 )
-
-# The cache names the jars by their paths, so the training runs inside the image's files. It holds
-# no machine code, which would depend on this host's CPU.
-add_aot_cache() {
-    say "training the JVM's AOT cache ..."
-    # shellcheck disable=SC2016
-    local train='
-        queztl run --exec true || exit
-        until [ -s "$(echo /tmp/aot/*.aot)" ]; do
-            ls /tmp/aot/*.ran >/dev/null 2>&1 || [ -s "$(echo /tmp/aot/*.aot)" ] || exit
-            sleep 1
-        done'
-    # shellcheck disable=SC2016
-    if quietly unshare --map-root-user --mount sh -c 'mount --rbind /dev "$0/dev" &&
-            mount --rbind /proc "$0/proc" && exec chroot "$0" "$@"' "$root" \
-        /usr/bin/env -i "${environment[@]}" QUEZTL_AOT=/tmp/aot /usr/bin/tini -s -- sh -c "$train"; then
-        install -m 644 "$root"/tmp/aot/*.aot "$root/$installed/queztl.aot"
-    else
-        say "the image gets no AOT cache, whose training needs user namespaces; each container builds its own."
-    fi
-    find "$root/tmp" "$root/var/lib/queztl" -mindepth 1 -delete
-}
 
 # Stores standard input as a blob, and prints its SHA-256.
 blob() {
@@ -187,7 +164,6 @@ rm -rf "$work"
 mkdir -p "$root"
 add_system
 add_queztl
-add_aot_cache
 write_archive
 rm -rf "$work"
 echo "$out/queztl.tar"

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Builds the packages for users without a checkout: an archive with its own Java and the stock kernel
 # and, if dpkg-deb is available, an equivalent Debian package. Both go to target/package. --archive
-# builds only the archive, and --folder only its content.
+# builds only the archive, and --folder only its content, both without AOT caches.
 set -eu
 cd "$(dirname "$0")/.."
 . scripts/jdk.sh
@@ -42,6 +42,7 @@ if [ "${1:-}" = --folder ]; then
     echo "$home"
     exit 0
 fi
+[ "${1:-}" = --archive ] || scripts/train-aot.sh "$home" /opt/queztl
 tar -C "$package" --owner=0 --group=0 --sort=name -czf "$package/$name.tar.gz" "$name"
 echo "$package/$name.tar.gz"
 
@@ -68,6 +69,7 @@ gzip -9n <CHANGELOG.md >"$doc/changelog.gz"
 cp -R "$root/usr/lib/queztl/share/." "$root/usr/share/"
 rm -rf "$root/usr/lib/queztl/share"
 find "$root/usr/share/man" -type f -exec gzip -9n {} +
+scripts/train-aot.sh "$root/usr/lib/queztl" /usr/lib/queztl
 ln -s ../lib/queztl/queztl "$root/usr/bin/queztl"
 cp deploy/systemd/*.service "$root/usr/lib/systemd/user/"
 grep . >"$root/DEBIAN/control" <<CONTROL

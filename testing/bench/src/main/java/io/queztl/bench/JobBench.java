@@ -138,6 +138,7 @@ final class JobBench {
                                 .toList()
                                 .getLast(),
                         "queztl");
+        Tool.run(List.of("scripts/train-aot.sh", String.valueOf(launcher.getParent())));
         for (Job job : jobs) {
             Main.progress("running " + job.name() + " on new installations");
             for (int round = 0; round < options.repeats(); round++) {

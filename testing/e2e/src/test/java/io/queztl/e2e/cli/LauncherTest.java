@@ -8,6 +8,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.HashMap;
 import java.util.List;
@@ -192,6 +193,39 @@ class LauncherTest {
         assertThat(here).contains("/home/.cache/queztl/aot/");
         assertThat(key(there)).isNotEmpty().isNotEqualTo(key(here));
         assertThat(run("ps").option("word -Dqueztl.aot=")).contains("/" + key(there) + ".aot");
+    }
+
+    @Test
+    void unpackedAgain_findsItsAotCache_unlessTheTimesDiffer() throws Exception {
+        environment.remove("QUEZTL_AOT");
+        String option = "word -Dqueztl.aot=";
+        String first = run("ps").option(option);
+        Path jar = checkout.resolve("target/dist/queztl.jar");
+        Files.copy(
+                Files.move(jar, folder.resolve("old.jar")),
+                jar,
+                StandardCopyOption.COPY_ATTRIBUTES);
+        assertThat(run("ps").option(option)).isNotEmpty().isEqualTo(first);
+        Files.setLastModifiedTime(jar, FileTime.fromMillis(1000));
+        assertThat(run("ps").option(option)).isNotEqualTo(first);
+    }
+
+    @Test
+    void cachesOfThePackage_areUsedOnlyAtThePathAndTimeOfTheirTraining() throws Exception {
+        environment.remove("QUEZTL_AOT");
+        Files.writeString(checkout.resolve("queztl.aot"), "cache");
+        Files.writeString(checkout.resolve("queztl.plain.aot"), "cache");
+        Files.setLastModifiedTime(
+                checkout.resolve("target/dist/.checksum"), FileTime.fromMillis(7000));
+        Path trained = Files.writeString(checkout.resolve("queztl.aot.for"), checkout + " 7\n");
+        assertThat(run("daemon").lines())
+                .contains(
+                        "word -XX:AOTCache=" + checkout + "/queztl.plain.aot",
+                        "word -Dqueztl.script=" + checkout + "/queztl");
+        for (String other : List.of(checkout + " 8\n", "/opt/queztl 7\n")) {
+            Files.writeString(trained, other);
+            assertThat(run("ps").option("word -Dqueztl.aot=")).contains("/home/.cache/queztl/aot/");
+        }
     }
 
     @Test

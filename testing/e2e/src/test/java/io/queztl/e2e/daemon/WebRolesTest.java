@@ -8,8 +8,8 @@ import io.queztl.api.spec.Restart;
 import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.json.Json;
 import io.queztl.e2e.support.OwnFoldersFixture;
-import io.queztl.node.VmDamage;
 import io.queztl.store.vm.AsideStore;
+import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmMetadata;
 import io.queztl.store.vm.VmStore;
 import java.net.InetAddress;
@@ -252,7 +252,7 @@ class WebRolesTest extends OwnFoldersFixture {
     private void checkOffersForAContainer() throws Exception {
         Path vm = VmStore.of(new Laptop(folder).home()).get("idle-set").folder();
         Files.writeString(
-                vm.resolve(VmDamage.CONTAINER),
+                vm.resolve(StoredVm.CONTAINER),
                 Json.write(
                         Map.of(
                                 "version",

@@ -158,7 +158,7 @@ class PowerCutTest extends OwnFoldersFixture {
             assertThat(VmDamage.of(vm, new Home(environment))).as(vm.title()).isNull();
             found.add("CONTAINER " + vm.title());
             if (vm.title().matches("n\\d+")) {
-                assertThat(vm.folder().resolve(VmDamage.CONTAINER)).exists();
+                assertThat(vm.folder().resolve(StoredVm.CONTAINER)).exists();
                 assertBusybox(RootDisk.existing(vm.folder()).location(), ImageFormat.QCOW2);
             }
         }

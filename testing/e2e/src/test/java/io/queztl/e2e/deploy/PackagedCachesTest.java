@@ -1,0 +1,45 @@
+package io.queztl.e2e.deploy;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.e2e.support.Launcher;
+import io.queztl.e2e.support.OwnFolders;
+import io.queztl.e2e.support.Tool;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The AOT caches that {@code scripts/train-aot.sh} adds to the packages. */
+class PackagedCachesTest {
+    @Test
+    @Timeout(value = 30, unit = TimeUnit.MINUTES)
+    void installedPackage_usesItsCaches_andTrainsNone(@TempDir Path folder) throws Exception {
+        Path built = folder.resolve("built");
+        Launcher _ = Launcher.ofPackage(built);
+        Path installed = Files.createDirectory(folder.resolve("opt")).resolve("queztl");
+        Tool.run(Launcher.ROOT + "/scripts/train-aot.sh", built.toString(), installed.toString());
+        Files.move(built, installed);
+        Path cache = folder.resolve("cache");
+        OwnFolders user =
+                new OwnFolders(
+                        folder,
+                        List.of("env", "QUEZTL_AOT=", "XDG_CACHE_HOME=" + cache, installed + "/queztl"));
+        try {
+            user.done("run", "-d", "--name", "vm", "--exec", "sleep 1000");
+            user.done("docker");
+            assertThat(mappedCaches(installed)).contains("queztl.aot", "queztl.plain.aot");
+            assertThat(cache.resolve("queztl/aot")).doesNotExist();
+        } finally {
+            OwnFolders.endProcesses(folder);
+        }
+    }
+
+    /** A JVM unmaps a cache that it rejects. */
+    private static String mappedCaches(Path installed) throws Exception {
+        return Tool.run("sh", "-c", "grep -hsF \"$0/queztl.\" /proc/[0-9]*/maps || true", installed.toString());
+    }
+}
