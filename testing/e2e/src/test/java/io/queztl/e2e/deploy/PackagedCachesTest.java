@@ -1,5 +1,6 @@
 package io.queztl.e2e.deploy;
 
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.e2e.support.Launcher;
@@ -18,6 +19,9 @@ class PackagedCachesTest {
     @Test
     @Timeout(value = 30, unit = TimeUnit.MINUTES)
     void installedPackage_usesItsCaches_andTrainsNone(@TempDir Path folder) throws Exception {
+        assumeTrue(
+                Tool.result(new ProcessBuilder("unshare", "-Urm", "true")).status() == 0,
+                "this host allows no user namespaces");
         Path built = folder.resolve("built");
         Launcher _ = Launcher.ofPackage(built);
         Path installed = Files.createDirectory(folder.resolve("opt")).resolve("queztl");
