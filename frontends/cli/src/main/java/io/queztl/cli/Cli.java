@@ -22,6 +22,7 @@ import io.queztl.cli.completion.CompletionCommand;
 import io.queztl.cli.completion.KnownNames;
 import io.queztl.cli.group.GroupCommands;
 import io.queztl.cli.help.CommandList;
+import io.queztl.cli.help.HelpExamples;
 import io.queztl.cli.image.ImageCommand;
 import io.queztl.cli.image.ImageStoreCommands;
 import io.queztl.cli.migration.MigrateCommand;
@@ -66,11 +67,6 @@ import picocli.CommandLine.Command;
         footer = {
             "%n'queztl help COMMAND' describes a command; 'queztl help run' lists"
                     + " a VM's options.",
-            "%nExamples:",
-            "  queztl run                      a shell on a Linux kernel",
-            "  queztl run -it alpine:3.20      an OCI image as a VM",
-            "  queztl run debian               a full Debian 12",
-            "  queztl --remote lab ps          the VMs of another host",
         },
         synopsisSubcommandLabel = "COMMAND")
 public final class Cli extends CommandGroup {
@@ -149,7 +145,7 @@ public final class Cli extends CommandGroup {
     }
 
     /** The command line with all commands. */
-    static CommandLine line(Home home, HostIo io) {
+    public static CommandLine line(Home home, HostIo io) {
         return line(home, io, CommandList.names());
     }
 
@@ -212,13 +208,24 @@ public final class Cli extends CommandGroup {
 
     private static int execute(Home home, HostIo io, String... arguments) {
         String[] standard = DockerAliases.translated(arguments);
-        CommandLine line = line(home, io, neededCommands(standard));
+        CommandLine line = parser(home, io, standard);
+        return line.execute(prepared(line, standard));
+    }
+
+    /** Returns a command line that can parse and execute these arguments. */
+    static CommandLine parser(Home home, HostIo io, String... arguments) {
+        CommandLine line = line(home, io, neededCommands(arguments));
         line.setOut(new PrintWriter(io.out(), true, StandardCharsets.UTF_8));
         line.setErr(new PrintWriter(io.err(), true));
         line.setCaseInsensitiveEnumValuesAllowed(true);
         DebugOption.addTo(line);
         line.setExecutionStrategy(parsed -> {
             DebugOption.apply(parsed);
+            for (CommandLine each : parsed.asCommandLineList()) {
+                if (each.isUsageHelpRequested()) {
+                    HelpExamples.install(each);
+                }
+            }
             return home.remote() == null
                     ? CommandAudit.execute(home, parsed)
                     : RemoteChoice.execute(parsed);
@@ -240,9 +247,14 @@ public final class Cli extends CommandGroup {
         line.setExecutionExceptionHandler((e, command, result) -> Failures.report(io, e));
         // An argument that starts with @ is not a file of further arguments.
         line.setExpandAtFiles(false);
-        String[] translated = withHelpOptions(line, standard);
+        return line;
+    }
+
+    /** Returns the arguments as picocli needs them, and adds Docker's options among them. */
+    static String[] prepared(CommandLine line, String... arguments) {
+        String[] translated = withHelpOptions(line, arguments);
         DockerAliases.addOptions(line, translated);
-        return line.execute(arranged(line, translated));
+        return arranged(line, translated);
     }
 
     /** Translates the commands {@code help} and {@code version} to their options. */

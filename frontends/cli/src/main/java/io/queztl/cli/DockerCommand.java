@@ -15,11 +15,8 @@ import picocli.CommandLine.Option;
 /** {@code queztl docker}: prints the address of the Docker engine. */
 @Command(
         name = "docker",
-        description = {
-            "Prints the value of DOCKER_HOST for Docker's clients, and starts the"
-                    + " daemon if needed:%n%n  export DOCKER_HOST=$(queztl docker)%n  docker"
-                    + " run alpine:3.20 echo hello"
-        },
+        description =
+                "Prints the value of DOCKER_HOST for Docker's clients, and starts the daemon if needed.",
         mixinStandardHelpOptions = true)
 public final class DockerCommand implements Callable<Integer> {
     private final Home home;

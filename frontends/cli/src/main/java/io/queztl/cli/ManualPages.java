@@ -4,6 +4,7 @@ import io.queztl.base.QueztlVersion;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.completion.CompletionCommand;
+import io.queztl.cli.help.HelpExamples;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,13 +27,6 @@ public final class ManualPages {
     /** The end of {@code queztl(1)}. */
     private static final String OVERVIEW =
             """
-            .SH EXAMPLES
-            .TP
-            .B queztl run \\-it alpine:3.20
-            Runs an OCI image as a VM with its own kernel. It needs neither root nor KVM.
-            .TP
-            .B queztl run \\-d \\-\\-name web debian; queztl shell web
-            Starts Debian in the background, and opens a shell in it.
             .SH FILES
             .TP
             .I ~/.local/share/queztl
@@ -42,9 +36,12 @@ public final class ManualPages {
             Kernels, pulled images and warm starts; XDG_CACHE_HOME moves it.
             .SH SEE ALSO
             The manual starts at
-            .IR docs/README.md ,
-            in the unpacked archive or in
-            .IR /usr/share/doc/queztl .
+            .I manual/index.html
+            in the unpacked archive, or at
+            .IR /usr/share/doc/queztl/html/index.html .
+            The folder
+            .I docs
+            has the same pages as Markdown.
             """;
 
     private ManualPages() {}
@@ -108,6 +105,7 @@ public final class ManualPages {
                     text.append(".TP\n.B %s\n%s\n".formatted(plain(status), plain(meaning))));
         }
         appendCommands(text, spec, name);
+        text.append(".SH EXAMPLES\n.nf\n%s.fi\n".formatted(plain(HelpExamples.script(spec))));
         if (spec.parent() == null) {
             text.append(OVERVIEW);
         }
@@ -130,17 +128,27 @@ public final class ManualPages {
                 });
     }
 
-    private static String head(ArgSpec argument) {
+    /** Returns the names of an option with its parameter, or the label of a parameter. */
+    public static String head(ArgSpec argument) {
         return switch (argument) {
             case OptionSpec option ->
                     String.join(", ", option.names())
-                            + (option.arity().max() == 0 ? "" : " " + option.paramLabel());
+                            + parameter(option);
             case PositionalParamSpec _ -> argument.paramLabel();
             default -> argument.toString();
         };
     }
 
-    private static List<String> lines(String... texts) {
+    private static String parameter(OptionSpec option) {
+        if (option.arity().max() == 0) {
+            return "";
+        }
+        String label = option.paramLabel();
+        return option.arity().min() == 0 ? "[=" + label + "]" : " " + label;
+    }
+
+    /** Returns the lines of one of picocli's descriptions, without the empty ones. */
+    public static List<String> lines(String... texts) {
         List<String> lines = new ArrayList<>();
         for (String text : texts) {
             text.replace("%n", "\n")

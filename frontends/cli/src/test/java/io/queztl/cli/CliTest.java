@@ -173,7 +173,7 @@ class CliTest {
         assertThat(run("--help")).isZero();
         assertThat(printed().lines())
                 .noneMatch(line -> line.matches(" +[a-z]+"))
-                .anyMatch(line -> line.startsWith("  start     start a stopped VM"));
+                .anyMatch(line -> line.startsWith("  start      start a stopped VM"));
     }
 
     @Test

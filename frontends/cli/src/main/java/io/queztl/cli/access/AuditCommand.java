@@ -19,7 +19,7 @@ import picocli.CommandLine.Option;
 /** {@code queztl audit}. */
 @Command(
         name = "audit",
-        description = "Shows who has changed what on all members, and what was refused.",
+        description = "Shows who has changed what on all nodes, and what was refused.",
         mixinStandardHelpOptions = true)
 public final class AuditCommand implements Callable<Integer> {
     private final Home home;

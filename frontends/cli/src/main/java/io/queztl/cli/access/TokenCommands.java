@@ -29,7 +29,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "token",
         description =
-                "Manages the tokens of remote command lines, the REST API and the web console. In a cluster they are valid on every member.",
+                "Manages the tokens of remote command lines, the REST API and the web console. In a cluster they are valid on every node.",
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND")
 public final class TokenCommands extends CommandGroup {

@@ -162,7 +162,7 @@ public final class ApplianceCommands extends CommandGroup {
         @Parameters(index = "0", paramLabel = "FILE", description = "queztl.update, on this host")
         private Path file = Path.of("");
 
-        @Parameters(index = "1..*", paramLabel = "NODE", description = "only these members")
+        @Parameters(index = "1..*", paramLabel = "NODE", description = "only these nodes")
         private List<String> nodes = new ArrayList<>();
 
         @Option(
@@ -192,7 +192,7 @@ public final class ApplianceCommands extends CommandGroup {
         @Parameters(
                 paramLabel = "NODE",
                 arity = "0..1",
-                description = "a member (default: the remote itself)")
+                description = "a node (default: the remote itself)")
         private @Nullable String node;
 
         @Override
@@ -211,7 +211,7 @@ public final class ApplianceCommands extends CommandGroup {
         @Option(
                 names = "--node",
                 paramLabel = "NODE",
-                description = "a member (default: the remote itself)")
+                description = "a node (default: the remote itself)")
         private @Nullable String node;
 
         @Parameters(paramLabel = "ARGUMENT", description = "see 'queztl ${COMMAND-NAME} --help'")
@@ -289,7 +289,7 @@ public final class ApplianceCommands extends CommandGroup {
         @Parameters(
                 paramLabel = "NODE",
                 arity = "0..1",
-                description = "a member (default: the remote itself)")
+                description = "a node (default: the remote itself)")
         private @Nullable String node;
 
         @Override
@@ -307,7 +307,7 @@ public final class ApplianceCommands extends CommandGroup {
         @Parameters(
                 paramLabel = "NODE",
                 arity = "0..1",
-                description = "a member (default: the remote itself)")
+                description = "a node (default: the remote itself)")
         private @Nullable String node;
 
         @Override

@@ -73,7 +73,7 @@ public final class ClusterCommands extends CommandGroup {
     /** Founds a cluster. */
     @Command(
             name = "init",
-            description = "Makes this node the first member of a new cluster.",
+            description = "Makes this host the first node of a new cluster.",
             mixinStandardHelpOptions = true)
     static final class Init implements Callable<Integer> {
         private final Home home;
@@ -98,7 +98,7 @@ public final class ClusterCommands extends CommandGroup {
             name = "token",
             description = {
                 "Prints a token with which one node can join.",
-                "Keep it secret: a member controls all VMs of the cluster."
+                "Keep it secret: a node controls all VMs of the cluster."
             },
             mixinStandardHelpOptions = true)
     static final class Token implements Callable<Integer> {

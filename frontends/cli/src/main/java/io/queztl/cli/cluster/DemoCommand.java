@@ -16,9 +16,8 @@ import picocli.CommandLine.Option;
 @Command(
         name = "demo",
         description = {
-            "Starts a cluster on this host, and prints a line that points a shell at node1:%n%n"
-                    + "  eval \"$(queztl cluster demo -n 3)\"%n%n"
-                    + "Each node has its own daemon, folders and loopback address. Set QUEZTL_DEMO_NODE=node2 to use another node."
+            "Starts a cluster on this host, and prints a line that points a shell at node1.",
+            "Each node has its own daemon, folders and loopback address. Set QUEZTL_DEMO_NODE=node2 to use another node."
         },
         mixinStandardHelpOptions = true)
 final class DemoCommand implements Callable<Integer> {

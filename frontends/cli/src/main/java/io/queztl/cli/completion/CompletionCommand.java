@@ -16,10 +16,7 @@ import picocli.CommandLine.Parameters;
         name = "completion",
         description = {
             "Prints the script that completes commands, options, and the names of VMs, images, snapshots, volumes, networks and kernels.",
-            "%nTo load it, add one of these lines to the shell's startup file:",
-            "  source <(queztl completion bash)",
-            "  source <(queztl completion zsh)",
-            "  queztl completion fish | source"
+            "Load it in the shell's startup file."
         },
         mixinStandardHelpOptions = true)
 public final class CompletionCommand implements Callable<Integer> {

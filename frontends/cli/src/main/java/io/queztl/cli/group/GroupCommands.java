@@ -96,11 +96,8 @@ public final class GroupCommands extends CommandGroup {
     @Command(
             name = "create",
             customSynopsis = "queztl group create NAME [OPTIONS] IMAGE [COMMAND...]",
-            description = {
-                "Creates a group, waits until its members are healthy, and prints its name. Its published ports, and its name in a network, lead to the healthy members.",
-                "%nExample:",
-                "  queztl group create web --min 2 --max 10 --cpu-target 60 -p 8080:80 nginx%n"
-            },
+            description =
+                    "Creates a group, waits until its members are healthy, and prints its name. Its published ports, and its name in a network, are forwarded to the healthy members.",
             sortOptions = false,
             mixinStandardHelpOptions = true)
     static final class Create extends OneGroup {

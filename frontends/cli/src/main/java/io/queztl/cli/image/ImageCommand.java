@@ -41,11 +41,11 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "image",
         description = {
-            "Manages disk images: raw and qcow2 files. Commands that read one also accept an NBD export,"
+            "Manages OCI images, and raw and qcow2 disk images. Commands that read a disk image also accept an NBD export,"
                     + " given as an nbd:// or nbd+unix:// URI. rbd:POOL/IMAGE names an image in Ceph.",
             "The format comes from --format, the record that Queztl makes when it creates the image, or the file extension;"
                     + " it is never guessed from the contents.",
-            "'pull', 'ls' and 'rm' manage OCI images, which 'queztl run NAME' turns into disks.",
+            "'pull', 'push', 'tag', 'ls' and 'rm' manage OCI images, which 'queztl run NAME' turns into disks.",
         },
         mixinStandardHelpOptions = true,
         versionProvider = Version.class,
@@ -200,15 +200,17 @@ public final class ImageCommand extends CommandGroup {
             @Parameters(index = "1", paramLabel = "SIZE", description = "such as 10G") String size,
             @Option(
                             names = "--format",
+                            paramLabel = "FORMAT",
                             description =
                                     "raw or qcow2 (default: by FILE's extension, otherwise qcow2)")
                     @Nullable String format,
             @Option(
                             names = "--cluster-size",
+                            paramLabel = "SIZE",
                             defaultValue = "64K",
                             description = "cluster size of a qcow2 image")
                     String cluster,
-            @Option(names = "--qcow2-version", defaultValue = "3", description = "2 or 3")
+            @Option(names = "--qcow2-version", paramLabel = "N", defaultValue = "3", description = "2 or 3")
                     int version,
             @Option(names = "--json", description = "print the result as JSON") boolean json) {
         return guarded(() -> {
@@ -233,7 +235,7 @@ public final class ImageCommand extends CommandGroup {
     @Command(name = "info", description = "Describes an image.", mixinStandardHelpOptions = true)
     int info(
             @Parameters(index = "0", paramLabel = "FILE") String path,
-            @Option(names = "--format", description = "raw or qcow2") @Nullable String format,
+            @Option(names = "--format", paramLabel = "FORMAT", description = "raw or qcow2") @Nullable String format,
             @Option(names = "--backing", description = "follow backing files") boolean backing,
             @Option(names = "--json", description = "print JSON") boolean json) {
         return guarded(() -> {
@@ -263,7 +265,7 @@ public final class ImageCommand extends CommandGroup {
             mixinStandardHelpOptions = true)
     int check(
             @Parameters(index = "0", paramLabel = "FILE") String path,
-            @Option(names = "--format", description = "raw or qcow2") @Nullable String format,
+            @Option(names = "--format", paramLabel = "FORMAT", description = "raw or qcow2") @Nullable String format,
             @Option(names = "--backing", description = "follow backing files") boolean backing,
             @Option(names = "--json", description = "print JSON") boolean json) {
         return guarded(() -> {
@@ -287,7 +289,7 @@ public final class ImageCommand extends CommandGroup {
     int resize(
             @Parameters(index = "0", paramLabel = "FILE") String path,
             @Parameters(index = "1", paramLabel = "SIZE", description = "such as 10G") String size,
-            @Option(names = "--format", description = "raw or qcow2") @Nullable String format,
+            @Option(names = "--format", paramLabel = "FORMAT", description = "raw or qcow2") @Nullable String format,
             @Option(names = "--backing", description = "follow backing files") boolean backing,
             @Option(names = "--shrink", description = "allow a smaller size, which loses data")
                     boolean shrink,
@@ -318,10 +320,11 @@ public final class ImageCommand extends CommandGroup {
     int convert(
             @Parameters(index = "0", paramLabel = "FROM") String from,
             @Parameters(index = "1", paramLabel = "TO") String to,
-            @Option(names = "--from-format", description = "raw or qcow2")
+            @Option(names = "--from-format", paramLabel = "FORMAT", description = "raw or qcow2")
                     @Nullable String fromFormat,
             @Option(
                             names = "--to-format",
+                            paramLabel = "FORMAT",
                             description =
                                     "raw, qcow2, or nbd for an existing export (default: by TO's"
                                             + " extension, otherwise qcow2)")
@@ -330,6 +333,7 @@ public final class ImageCommand extends CommandGroup {
                     boolean backing,
             @Option(
                             names = "--cluster-size",
+                            paramLabel = "SIZE",
                             defaultValue = "64K",
                             description = "cluster size of a qcow2 image")
                     String cluster,
@@ -373,15 +377,16 @@ public final class ImageCommand extends CommandGroup {
             mixinStandardHelpOptions = true)
     int serve(
             @Parameters(index = "0", paramLabel = "FILE") String path,
-            @Option(names = "--format", description = "raw or qcow2") @Nullable String format,
+            @Option(names = "--format", paramLabel = "FORMAT", description = "raw or qcow2") @Nullable String format,
             @Option(names = "--backing", description = "follow backing files") boolean backing,
             @Option(names = "--read-only", description = "refuse writes") boolean readOnly,
-            @Option(names = "--export", defaultValue = "", description = "name of the export")
+            @Option(names = "--export", paramLabel = "NAME", defaultValue = "", description = "name of the export")
                     String export,
             @Option(names = "--socket", paramLabel = "PATH", description = "a Unix socket")
                     @Nullable Path socket,
             @Option(
                             names = "--port",
+                            paramLabel = "PORT",
                             defaultValue = "10809",
                             description = "TCP port on the loopback address")
                     int port,

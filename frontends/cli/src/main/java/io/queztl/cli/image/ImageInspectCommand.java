@@ -41,7 +41,7 @@ final class ImageInspectCommand implements Callable<Integer> {
     @Parameters(paramLabel = "FILE", description = "an image, or the URI of an NBD export")
     private String path = "";
 
-    @Option(names = "--format", description = "raw or qcow2")
+    @Option(names = "--format", paramLabel = "FORMAT", description = "raw or qcow2")
     private @Nullable String format;
 
     @Option(names = "--backing", description = "follow backing files")

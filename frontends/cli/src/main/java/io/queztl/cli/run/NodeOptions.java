@@ -11,14 +11,14 @@ final class NodeOptions {
             names = "--nodes",
             paramLabel = "N",
             description =
-                    "run one guest on N members of the cluster, each with a share of its vCPUs and memory (default for each: one vCPU and 512M)")
+                    "run one guest on N nodes of the cluster, each with a share of its vCPUs and memory (default for each: one vCPU and 512M)")
     private @Nullable Integer members;
 
     @Option(
             names = "--transport",
             paramLabel = "tls|tcp|ucx",
             description =
-                    "what connects the members of --nodes; only tls, the default, is encrypted")
+                    "what connects the nodes of --nodes; only tls, the default, is encrypted")
     private @Nullable String transport;
 
     @Option(

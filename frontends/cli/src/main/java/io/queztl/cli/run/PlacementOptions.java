@@ -12,7 +12,7 @@ final class PlacementOptions {
             names = "--node",
             paramLabel = "NODE",
             description =
-                    "with -d: run the VM on this member (default: the least busy one, or this"
+                    "with -d: run the VM on this node (default: the least busy one, or this"
                             + " one if the VM uses its files)")
     private @Nullable String node;
 

@@ -22,14 +22,14 @@ final class RuleOptions {
             names = "--affinity",
             paramLabel = "NAME",
             description =
-                    "run a persistent VM on a node that has this VM, or a member of this group")
+                    "run a persistent VM on a node that has this VM, or a VM of this group")
     private List<String> affinity = new ArrayList<>();
 
     @Option(
             names = "--anti-affinity",
             paramLabel = "NAME",
             description =
-                    "keep a persistent VM off the nodes of this VM, or a member of this group")
+                    "keep a persistent VM off the nodes of this VM, or a VM of this group")
     private List<String> antiAffinity = new ArrayList<>();
 
     /** For picocli. */

@@ -56,14 +56,6 @@ import picocli.CommandLine.Spec;
                     + " IMAGE and --kernel, the stock guest (Debian's kernel and busybox,"
                     + " downloaded once with apt, without root) starts a shell, or runs the"
                     + " command of --exec.%n",
-            "Examples:",
-            "  queztl run                                    a shell on Debian's kernel",
-            "  queztl run --exec 'uname -a; nproc' -c 2      run a command, return its status",
-            "  queztl run -it alpine:3.20                    the image's default command",
-            "  queztl run -v .:/src -w /src gcc make -j2     a command on your folder",
-            "  queztl run -p 2222:22 --ssh-key KEY.pub debian",
-            "  queztl run --distro ubuntu:24.04              a shell in Ubuntu's cloud image",
-            "  queztl run --boot disk --disk cloud.qcow2,format=qcow2%n",
         },
         mixinStandardHelpOptions = true,
         versionProvider = Version.class,

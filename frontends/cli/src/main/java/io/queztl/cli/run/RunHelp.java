@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import picocli.CommandLine;
 import picocli.CommandLine.Help;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Model.UsageMessageSpec;
 
@@ -153,29 +154,33 @@ public final class RunHelp {
         run.getHelpSectionMap().put(UsageMessageSpec.SECTION_KEY_OPTION_LIST, RunHelp::options);
     }
 
-    private static String options(Help help) {
-        List<OptionSpec> left = new ArrayList<>(help.commandSpec().options());
+    /** Returns the visible options of {@code run} by heading. */
+    public static Map<String, List<OptionSpec>> grouped(CommandSpec run) {
+        List<OptionSpec> left = new ArrayList<>(run.options());
         left.removeIf(OptionSpec::hidden);
-        StringBuilder text = new StringBuilder();
+        Map<String, List<OptionSpec>> grouped = new LinkedHashMap<>();
         GROUPS.forEach((heading, names) -> {
             List<OptionSpec> group = new ArrayList<>();
             for (String name : names) {
-                OptionSpec option = help.commandSpec().findOption(name);
+                OptionSpec option = run.findOption(name);
                 if (option != null && left.remove(option)) {
                     group.add(option);
                 }
             }
-            append(text, heading, group, help);
+            grouped.put(heading, group);
         });
-        append(text, OTHERS, left, help);
-        return text.toString();
+        grouped.put(OTHERS, left);
+        grouped.values().removeIf(List::isEmpty);
+        return grouped;
     }
 
-    private static void append(
-            StringBuilder text, String heading, List<OptionSpec> options, Help help) {
-        if (!options.isEmpty()) {
-            text.append("%n%s:%n".formatted(heading));
-            text.append(help.optionListExcludingGroups(options));
-        }
+    private static String options(Help help) {
+        StringBuilder text = new StringBuilder();
+        grouped(help.commandSpec())
+                .forEach((heading, options) -> {
+                    text.append("%n%s:%n".formatted(heading));
+                    text.append(help.optionListExcludingGroups(options));
+                });
+        return text.toString();
     }
 }

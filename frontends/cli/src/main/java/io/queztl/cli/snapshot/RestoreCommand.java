@@ -72,7 +72,7 @@ public final class RestoreCommand implements Callable<Integer> {
             names = "--nodes",
             paramLabel = "N",
             description =
-                    "run a guest with NUMA nodes on 1 member of the cluster, or on one for each node (default: as the saved VM)")
+                    "run a guest with NUMA nodes on 1 node of the cluster, or on one for each NUMA node (default: as the saved VM)")
     private @Nullable Integer nodes;
 
     @Option(
