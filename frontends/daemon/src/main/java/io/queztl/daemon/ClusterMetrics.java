@@ -34,48 +34,46 @@ final class ClusterMetrics {
     }
 
     private void addCluster(int migrating, long migrated) {
-        value("queztl_cluster_members", "Nodes of the cluster", status.nodes().size());
-        value("queztl_cluster_quorum", "1 if changes are possible", status.quorum() ? 1 : 0);
-        value("queztl_cluster_migrating_vms", "Migrations in progress", migrating);
+        value(Metric.CLUSTER_MEMBERS, status.nodes().size());
+        value(Metric.CLUSTER_QUORUM, status.quorum() ? 1 : 0);
+        value(Metric.CLUSTER_MIGRATING_VMS, migrating);
         all.add(
-                counter("queztl_cluster_migrations", "Completed migrations between nodes")
+                counter(Metric.CLUSTER_MIGRATIONS)
                         .dataPoint(total(Labels.EMPTY, (double) migrated))
                         .build());
     }
 
     private void addFailovers(int waiting, long completed) {
-        value(
-                "queztl_cluster_failing_over_vms",
-                "VMs that are failing over, or waiting to",
+        value(Metric.CLUSTER_FAILING_OVER_VMS,
                 waiting);
         all.add(
-                counter("queztl_cluster_failovers", "Completed failovers")
+                counter(Metric.CLUSTER_FAILOVERS)
                         .dataPoint(total(Labels.EMPTY, (double) completed))
                         .build());
     }
 
     private void addNodes() {
-        flag("queztl_node_up", "1 if the node answers", NodeInfo::reachable);
-        flag("queztl_node_leader", "1 for the leader", node -> node.name().equals(status.leader()));
-        flag("queztl_node_drained", "1 if the node gets no new VMs", NodeInfo::drained);
-        size("queztl_node_cpus", "CPUs of the host", NodeInfo::cpus);
-        size("queztl_node_vcpus", "vCPUs of the running VMs", NodeInfo::usedCpus);
-        size("queztl_node_memory_bytes", "Memory of the host", NodeInfo::memoryBytes);
-        size("queztl_node_free_memory_bytes", "Memory for new VMs", NodeInfo::freeMemoryBytes);
+        flag(Metric.NODE_UP, NodeInfo::reachable);
+        flag(Metric.NODE_LEADER, node -> node.name().equals(status.leader()));
+        flag(Metric.NODE_DRAINED, NodeInfo::drained);
+        size(Metric.NODE_CPUS, NodeInfo::cpus);
+        size(Metric.NODE_VCPUS, NodeInfo::usedCpus);
+        size(Metric.NODE_MEMORY_BYTES, NodeInfo::memoryBytes);
+        size(Metric.NODE_FREE_MEMORY_BYTES, NodeInfo::freeMemoryBytes);
     }
 
-    private void value(String name, String help, int value) {
-        all.add(gauge(name, help).dataPoint(point(Labels.EMPTY, value)).build());
+    private void value(Metric metric, int value) {
+        all.add(gauge(metric).dataPoint(point(Labels.EMPTY, value)).build());
     }
 
-    private void flag(String name, String help, Predicate<NodeInfo> test) {
-        perNode(gauge(name, help), status.nodes(), node -> test.test(node) ? 1 : 0);
+    private void flag(Metric metric, Predicate<NodeInfo> test) {
+        perNode(gauge(metric), status.nodes(), node -> test.test(node) ? 1 : 0);
     }
 
     /** The sizes of a silent node are unknown, not zero. */
-    private void size(String name, String help, ToLongFunction<NodeInfo> size) {
+    private void size(Metric metric, ToLongFunction<NodeInfo> size) {
         List<NodeInfo> reachable = status.nodes().stream().filter(NodeInfo::reachable).toList();
-        perNode(gauge(name, help), reachable, size);
+        perNode(gauge(metric), reachable, size);
     }
 
     private void perNode(

@@ -39,8 +39,8 @@ final class GroupMetrics {
     }
 
     private void addStates() {
-        GaugeSnapshot.Builder states = gauge("queztl_group_state", "1 for the state of the group");
-        GaugeSnapshot.Builder members = gauge("queztl_group_members", "Members by phase");
+        GaugeSnapshot.Builder states = gauge(Metric.GROUP_STATE);
+        GaugeSnapshot.Builder members = gauge(Metric.GROUP_MEMBERS);
         for (GroupInfo group : groups) {
             Labels labels = Labels.of("group", group.name());
             for (String state : STATES) {
@@ -58,26 +58,20 @@ final class GroupMetrics {
     }
 
     private void addValues() {
-        value(
-                "queztl_group_desired_members",
-                "Members that the autoscaler wants",
+        value(Metric.GROUP_DESIRED_MEMBERS,
                 GroupInfo::desired);
-        value("queztl_group_min_members", "The fewest members", group -> group.policy().min());
-        value("queztl_group_max_members", "The most members", group -> group.policy().max());
-        value("queztl_group_revision", "The latest revision", GroupInfo::revision);
-        value(
-                "queztl_group_failures",
-                "Failed members since the group was last healthy",
+        value(Metric.GROUP_MIN_MEMBERS, group -> group.policy().min());
+        value(Metric.GROUP_MAX_MEMBERS, group -> group.policy().max());
+        value(Metric.GROUP_REVISION, GroupInfo::revision);
+        value(Metric.GROUP_FAILURES,
                 GroupInfo::failures);
-        value("queztl_group_cpu_percent", "Average CPU use of the members", GroupInfo::cpuPercent);
-        value(
-                "queztl_group_cpu_target_percent",
-                "CPU use that the autoscaler aims at",
+        value(Metric.GROUP_CPU_PERCENT, GroupInfo::cpuPercent);
+        value(Metric.GROUP_CPU_TARGET_PERCENT,
                 group -> group.policy().cpuTarget());
     }
 
-    private void value(String name, String help, Function<GroupInfo, @Nullable Number> value) {
-        GaugeSnapshot.Builder gauge = gauge(name, help);
+    private void value(Metric metric, Function<GroupInfo, @Nullable Number> value) {
+        GaugeSnapshot.Builder gauge = gauge(metric);
         for (GroupInfo group : groups) {
             if (value.apply(group) instanceof Number known) {
                 gauge.dataPoint(point(Labels.of("group", group.name()), known));

@@ -30,52 +30,46 @@ final class MetricFamilies {
                     "classesLoaded",
                     "uptimeSeconds");
 
-    private final GaugeSnapshot.Builder count = gauge("queztl_vms", "VMs by state");
+    private final GaugeSnapshot.Builder count = gauge(Metric.VMS);
     private final CounterSnapshot.Builder cpu =
-            counter("queztl_vm_cpu_seconds", "CPU time of the VM's process");
+            counter(Metric.VM_CPU_SECONDS);
     private final GaugeSnapshot.Builder resident =
-            gauge("queztl_vm_resident_bytes", "Resident memory of the VM's process");
+            gauge(Metric.VM_RESIDENT_BYTES);
     private final GaugeSnapshot.Builder uptime =
-            gauge("queztl_vm_uptime_seconds", "Time since the VM started");
+            gauge(Metric.VM_UPTIME_SECONDS);
     private final GaugeSnapshot.Builder checkpointAge =
-            gauge("queztl_vm_checkpoint_age_seconds", "How much of its writes a failover can lose");
+            gauge(Metric.VM_CHECKPOINT_AGE_SECONDS);
     private final GaugeSnapshot.Builder checkpointCopies =
-            gauge("queztl_vm_checkpoint_copies", "Other nodes with a recent checkpoint of the VM");
+            gauge(Metric.VM_CHECKPOINT_COPIES);
     private final CounterSnapshot.Builder statistics =
-            counter("queztl_vm_stats", "The counters of 'queztl stats'");
+            counter(Metric.VM_STATS);
     private final GaugeSnapshot.Builder levels =
-            gauge("queztl_vm_stats_current", "The gauges of 'queztl stats'");
+            gauge(Metric.VM_STATS_CURRENT);
     private final GaugeSnapshot.Builder deprecated =
-            gauge(
-                    "queztl_vm_counter",
-                    "Deprecated: use queztl_vm_stats_total and queztl_vm_stats_current");
+            gauge(Metric.VM_COUNTER);
     private final CounterSnapshot.Builder gpuSeconds =
-            counter("queztl_vm_gpu_seconds", "Time in which the GPU ran kernels");
+            counter(Metric.VM_GPU_SECONDS);
     private final GaugeSnapshot.Builder gpuMemory =
-            gauge("queztl_vm_gpu_memory_bytes", "Device memory that the guest has allocated");
+            gauge(Metric.VM_GPU_MEMORY_BYTES);
     private final CounterSnapshot.Builder diskBytes =
-            counter("queztl_vm_disk_bytes", "Bytes read and written, by disk");
+            counter(Metric.VM_DISK_BYTES);
     private final HistogramSnapshot.Builder diskSeconds =
-            histogram("queztl_vm_disk_seconds", "Latency of disk requests");
+            histogram(Metric.VM_DISK_SECONDS);
     private final CounterSnapshot.Builder netBytes =
-            counter(
-                    "queztl_vm_network_bytes",
-                    "Bytes sent and received by the guest, by interface");
+            counter(Metric.VM_NETWORK_BYTES);
     private final HistogramSnapshot.Builder netSeconds =
-            histogram(
-                    "queztl_vm_network_seconds",
-                    "Time that packets waited for a rate limit or for the guest's buffers");
+            histogram(Metric.VM_NETWORK_SECONDS);
 
-    static GaugeSnapshot.Builder gauge(String name, String help) {
-        return GaugeSnapshot.builder().name(name).help(help);
+    static GaugeSnapshot.Builder gauge(Metric metric) {
+        return GaugeSnapshot.builder().name(metric.family()).help(metric.help());
     }
 
-    static CounterSnapshot.Builder counter(String name, String help) {
-        return CounterSnapshot.builder().name(name).help(help);
+    static CounterSnapshot.Builder counter(Metric metric) {
+        return CounterSnapshot.builder().name(metric.family()).help(metric.help());
     }
 
-    private static HistogramSnapshot.Builder histogram(String name, String help) {
-        return HistogramSnapshot.builder().name(name).help(help);
+    private static HistogramSnapshot.Builder histogram(Metric metric) {
+        return HistogramSnapshot.builder().name(metric.family()).help(metric.help());
     }
 
     static GaugeDataPointSnapshot point(Labels labels, Number value) {

@@ -29,17 +29,13 @@ final class StorageMetrics {
 
     static List<MetricSnapshot> of(Home home, List<ScheduleInfo> schedules) {
         GaugeSnapshot.Builder failed =
-                gauge("queztl_backup_failed", "1 if a schedule has a problem");
+                gauge(Metric.BACKUP_FAILED);
         GaugeSnapshot.Builder age =
-                gauge(
-                        "queztl_backup_age_seconds",
-                        "Age of the last scheduled backup; infinite before the first");
+                gauge(Metric.BACKUP_AGE_SECONDS);
         GaugeSnapshot.Builder interval =
-                gauge("queztl_backup_interval_seconds", "Scheduled time between two backups");
+                gauge(Metric.BACKUP_INTERVAL_SECONDS);
         GaugeSnapshot.Builder verified =
-                gauge(
-                        "queztl_backup_verified_age_seconds",
-                        "Time since a schedule found the backups intact; infinite before that");
+                gauge(Metric.BACKUP_VERIFIED_AGE_SECONDS);
         for (ScheduleInfo each : schedules) {
             Labels labels =
                     Labels.of(
@@ -64,19 +60,17 @@ final class StorageMetrics {
                 interval.build(),
                 verified.build(),
                 newest(home),
-                gauge("queztl_data_disk_bytes", "Size of the file system with this node's VMs")
+                gauge(Metric.DATA_DISK_BYTES)
                         .dataPoint(point(Labels.EMPTY, data.getTotalSpace()))
                         .build(),
-                gauge("queztl_data_disk_free_bytes", "Free space on that file system")
+                gauge(Metric.DATA_DISK_FREE_BYTES)
                         .dataPoint(point(Labels.EMPTY, data.getUsableSpace()))
                         .build());
     }
 
     private static MetricSnapshot newest(Home home) {
         GaugeSnapshot.Builder newest =
-                gauge(
-                        "queztl_backup_newest_age_seconds",
-                        "Age of the last backup that this node took of its VM; infinite if none");
+                gauge(Metric.BACKUP_NEWEST_AGE_SECONDS);
         Map<String, Instant> taken = BackupResults.read(home).newest();
         for (Target vm : Target.of(VmStore.of(home))) {
             if (!vm.optional()) {

@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.regex.Pattern;
 import org.eclipse.jetty.server.Server;
 import org.eclipse.jetty.server.ServerConnector;
 import org.junit.jupiter.api.AfterEach;
@@ -221,5 +222,20 @@ class ClusterRoutesTest {
                         "queztl_node_leader{node='a'} 1.0",
                         "queztl_node_up{node='c'} 0.0")
                 .noneMatch(line -> line.startsWith("queztl_node_cpus{node='c'}"));
+    }
+
+    @Test
+    void metrics_haveTheTypesAndLabelsOfTheirTable() throws Exception {
+        String scraped = get("/metrics");
+        for (Metric metric : Metric.values()) {
+            String name = metric.exposedName();
+            for (String line : scraped.lines().filter(l -> l.matches(name + "[ {].*")).toList()) {
+                assertThat(scraped)
+                        .containsIgnoringCase("# TYPE %s %s".formatted(name, metric.type()));
+                assertThat(Pattern.compile("(\\w+)=").matcher(line).results().map(r -> r.group(1)))
+                        .as(line)
+                        .containsExactlyInAnyOrderElementsOf(metric.labels());
+            }
+        }
     }
 }
