@@ -51,6 +51,7 @@
     <module>testing/testkit</module>
     <module>testing/e2e</module>
     <module>testing/bench</module>
+    <module>testing/manual</module>
   </modules>
 
   <properties>

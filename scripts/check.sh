@@ -1,6 +1,6 @@
 #!/bin/bash
-# The checks of './dev check' that follow its build: shellcheck, actionlint, the library's API, and the
-# checked-in binaries.
+# The checks of './dev check' that follow its build: shellcheck, actionlint, the library's API, the
+# generated reference, and the checked-in binaries.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export LC_ALL=C
@@ -27,6 +27,9 @@ rm -rf frontends/library/api/target
 MAVEN_OPTS="${MAVEN_OPTS:--XX:+UseSerialGC -XX:TieredStopAtLevel=1}" \
     ./mvnw -B -ntp -q -Dstyle.color=never -f frontends/library/api/pom.xml verify
 echo "dev: Revapi finds io.queztl compatible with the API in frontends/library/api."
+
+scripts/reference.sh --check
+echo "dev: the generated pages of docs/reference match the code."
 
 # Another compiler produces different bytes from identical source.
 compiler=12.2.0

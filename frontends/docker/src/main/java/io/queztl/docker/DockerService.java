@@ -126,6 +126,14 @@ public final class DockerService implements Closeable {
         return engine;
     }
 
+    /** The routes of an engine that has no socket and no cluster, for the reference and tests. */
+    public static Routes routes(LocalNode node) {
+        Path socket = Path.of("unused");
+        ClusterEngines none = ClusterEngines.none(node);
+        Containers containers = new Containers(node, none, socket);
+        return routes(containers, new Engines(new LocalEngine(containers, socket), none));
+    }
+
     /** All routes of the API. */
     static Routes routes(Containers containers, Engines engines) {
         Routes routes = new Routes();

@@ -2,8 +2,6 @@ package io.queztl.docker;
 
 import io.queztl.base.files.Home;
 import io.queztl.docker.cluster.ClusterEngines;
-import io.queztl.docker.cluster.Engine;
-import io.queztl.docker.cluster.Engines;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.http.Routes;
 import io.queztl.node.LocalNode;
@@ -39,9 +37,6 @@ public final class TestEngine {
     }
 
     public static Routes routes() {
-        Containers containers = containers();
-        Engine local = new LocalEngine(containers, Path.of("unused"));
-        return DockerService.routes(
-                containers, new Engines(local, ClusterEngines.none(containers.node())));
+        return DockerService.routes(new LocalNode(home()));
     }
 }

@@ -2,7 +2,7 @@ package io.queztl.base;
 
 /**
  * The kinds of failure that Queztl reports. A front end maps a code to its own protocol: an HTTP
- * status, an exception, or the exit status that {@code docs/use/exit-codes.md} documents.
+ * status, an exception, or the exit status that {@code docs/reference/exit-statuses.md} lists.
  */
 public enum ErrorCode {
     /** An option, request or VM definition is invalid. */
@@ -35,10 +35,10 @@ public enum ErrorCode {
     /** The guest's kernel panicked, and reported it through pvpanic. */
     GUEST_PANICKED(13),
 
-    /** A node does not answer, or the cluster has no quorum. */
+    /** A node of the cluster does not answer, or the cluster has no quorum. */
     UNAVAILABLE(14),
 
-    /** The token is not valid, or its role does not allow the request. */
+    /** A remote refuses the token, or the token's role does not allow the request. */
     DENIED(16),
 
     /** A bug in Queztl. */

@@ -1,57 +1,86 @@
 package io.queztl.runner;
 
 /**
- * The exit statuses of {@code queztl}; {@code docs/use/exit-codes.md} explains them. A guest's own
- * status ({@code --exec}, {@code --debug-exit}) may have any value; an error of Queztl's own always
- * has a line on standard error that starts with {@code queztl:}.
+ * The exit statuses of {@code queztl}. {@code docs/reference/exit-statuses.md} is generated from
+ * the comments here and, for further statuses, in {@code ErrorCode}.
  */
 public final class ExitStatus {
-    /** The guest powered off, or the user ended it. */
+    /** Success: the guest powered off, or the user ended it with Ctrl-A x. */
     public static final int OK = 0;
 
-    /** The command line is invalid, or describes no valid VM. */
+    /**
+     * Invalid arguments: an unknown option, an unreadable file for {@code --ssh-key}, {@code
+     * --user-data}, {@code --env-file} or {@code --system-map}, an impossible number of CPUs or
+     * size of memory, or a kernel command line that is too long.
+     */
     public static final int USAGE = 2;
 
-    /** The kernel or initrd cannot be read, is damaged or does not fit. */
+    /**
+     * The kernel or initrd is unreadable, damaged, in an unknown format, or too large for the
+     * guest's memory; or {@code --boot disk} found no kernel.
+     */
     public static final int BOOT = 3;
 
-    /** The host lacks something: memory, apt, the network, a writable cache folder. */
+    /**
+     * The host is not supported, or lacks something: memory, a named disk or folder, a working
+     * Java, apt, the network, a writable cache folder, or space for output. A VM also ends with
+     * this status if it is stopped while the host's disk is full, or loses a disk in Ceph or one of
+     * its {@code --nodes}.
+     */
     public static final int HOST = 4;
 
-    /** The guest crashed: a triple fault. */
+    /** The guest crashed with a triple fault. */
     public static final int CRASHED = 5;
 
-    /** The guest reset itself: a reboot or a kernel panic. */
+    /**
+     * The guest reset the machine, and {@code --on-reboot restart} was not given: a reboot, a
+     * kernel panic (the default command line has {@code panic=-1}; but see 13), or an expired
+     * watchdog.
+     */
     public static final int RESET = 6;
 
-    /** The guest ended, but the command of {@code --exec} left no status. */
+    /** The guest stopped before its command did, so there is no status. */
     public static final int NO_STATUS = 7;
 
-    /** With {@code --check}: translated code and the interpreter differ. */
+    /**
+     * With {@code --check}: translated code and the interpreter differ. The report is on standard
+     * error.
+     */
     public static final int DIFFERENCE = 8;
 
-    /** A disk image cannot be used, or has errors. */
+    /**
+     * An image or snapshot is missing, in use, damaged or in another format, or the disk is full; a
+     * backup is damaged; or a {@code check} command found errors.
+     */
     public static final int IMAGE = 9;
 
-    /** A disk image has leaked clusters, but no errors. */
+    /** {@code queztl image check} found leaked space, but no errors. */
     public static final int IMAGE_LEAKS = 10;
 
-    /** There is no running VM of that name, or it does not answer. */
+    /** The VM does not exist, is not running, or does not answer; or the pool does not exist. */
     public static final int NO_VM = 11;
 
-    /** The operation conflicts with the state of the VM. */
+    /**
+     * The request conflicts with the state of the VM or of another resource, or the VM did not
+     * complete it in time.
+     */
     public static final int REFUSED = 12;
 
-    /** The guest's kernel panicked, and reported it through pvpanic. */
+    /** The guest's kernel reported a panic through {@code --pvpanic}. */
     public static final int PANICKED = 13;
 
-    /** The VM has ended because post-copy could not deliver the rest of its memory. */
+    /**
+     * The VM has ended because a post-copy migration failed after the guest had resumed at the
+     * target. Its disks are intact.
+     */
     public static final int POST_COPY_FAILED = 15;
 
-    /** An error in Queztl itself, or the launcher could not build or find a JDK. */
+    /** A bug in Queztl; or the launcher found no JDK, or could not build. */
     public static final int INTERNAL = 125;
 
-    /** The process has ended as if by SIGTERM, because its parent or its client has. */
+    /**
+     * Queztl was ended by SIGTERM, or a VM ended with its host or with the program that started it.
+     */
     public static final int TERMINATED = 143;
 
     private ExitStatus() {}

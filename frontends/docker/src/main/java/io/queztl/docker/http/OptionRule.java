@@ -13,11 +13,11 @@ import org.jspecify.annotations.Nullable;
  * @param when the values that the row is for; empty for all
  * @param advice the reason and the way out; empty if the field is applied
  */
-record OptionRule(Verdict verdict, String field, String option, List<String> when, String advice) {
+public record OptionRule(Verdict verdict, String field, String option, List<String> when, String advice) {
     private static final int LONGEST_VALUE = 200;
 
     /** How a field is treated. */
-    enum Verdict {
+    public enum Verdict {
         APPLIED,
         WARNED,
         REFUSED
@@ -80,7 +80,7 @@ record OptionRule(Verdict verdict, String field, String option, List<String> whe
     }
 
     /** The field as the API's reference names it. */
-    String name() {
+    public String name() {
         return field.startsWith("?") ? field.substring(1) : field;
     }
 

@@ -10,9 +10,9 @@ import java.util.Map;
  * The table that decides for each field and query parameter of Docker's API whether it is applied,
  * draws a warning or is refused. The rows are in {@code options.txt}, which explains their syntax.
  */
-final class OptionTable {
+public final class OptionTable {
     /** The engine's table. */
-    static final OptionTable ENGINE = new OptionTable(Resources.text("options.txt"));
+    public static final OptionTable ENGINE = new OptionTable(Resources.text("options.txt"));
 
     private final Map<String, List<OptionRule>> sections = new LinkedHashMap<>();
 
@@ -78,12 +78,12 @@ final class OptionTable {
     }
 
     /** The routes that have rows, such as {@code POST /containers/create}. */
-    List<String> routes() {
+    public List<String> routes() {
         return sections.keySet().stream().filter(name -> name.contains(" /")).toList();
     }
 
     /** The rows of a route; none if it takes no fields. */
-    List<OptionRule> rules(String route) {
+    public List<OptionRule> rules(String route) {
         return List.copyOf(sections.getOrDefault(route, List.of()));
     }
 }

@@ -53,7 +53,7 @@ public final class Routes {
      * @param refusal why the route is not supported; null if it is
      * @param options its rows of the {@link OptionTable}
      */
-    record Route(
+    public record Route(
             String method,
             String path,
             Pattern pattern,
@@ -105,7 +105,7 @@ public final class Routes {
     }
 
     /** All routes, in order. */
-    List<Route> all() {
+    public List<Route> all() {
         return List.copyOf(routes);
     }
 

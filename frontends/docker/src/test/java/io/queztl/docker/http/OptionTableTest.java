@@ -7,11 +7,8 @@ import io.queztl.base.json.Json;
 import io.queztl.base.json.JsonObject;
 import io.queztl.docker.TestEngine;
 import io.queztl.testkit.oracle.DockerSchema;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -65,55 +62,6 @@ class OptionTableTest {
     @Test
     void everySection_isARoute() {
         assertThat(routes()).containsAll(OptionTable.ENGINE.routes());
-    }
-
-    @Test
-    void manual_listsWhatIsNotApplied() throws Exception {
-        StringBuilder tables = new StringBuilder();
-        for (String route : OptionTable.ENGINE.routes()) {
-            Map<String, List<String>> rows = new LinkedHashMap<>();
-            for (OptionRule rule : OptionTable.ENGINE.rules(route)) {
-                if (rule.verdict() != OptionRule.Verdict.APPLIED) {
-                    String result =
-                            rule.verdict() == OptionRule.Verdict.WARNED ? "warning" : "refused";
-                    rows.computeIfAbsent(result + " | " + rule.advice(), key -> new ArrayList<>())
-                            .add(describe(rule));
-                }
-            }
-            if (!rows.isEmpty()) {
-                tables.append("\n## `%s`\n\n".formatted(route));
-                tables.append(
-                        "| option (field) | result | why, and what to do |\n| --- | --- | --- |\n");
-                rows.forEach((result, options) ->
-                        tables.append(
-                                "| %s | %s |\n".formatted(String.join("<br>", options), result)));
-            }
-        }
-        String page = Files.readString(Path.of("../../docs/use/docker-options.md"));
-        String expected = page.split("\n## `", 2)[0] + tables;
-        Path right = Files.writeString(Path.of("target/docker-options.md"), expected);
-        assertThat(page.equals(expected))
-                .as(
-                        "docs/use/docker-options.md is outdated; replace it by %s",
-                        right.toAbsolutePath())
-                .isTrue();
-    }
-
-    private static String describe(OptionRule rule) {
-        String name = rule.name().replace("*", "\\*");
-        String subject =
-                rule.option().isEmpty() ? name : "`%s` (%s)".formatted(rule.option(), name);
-        if (rule.when().isEmpty()) {
-            return subject;
-        }
-        String first = rule.when().getFirst();
-        boolean keyword = first.equals("not") || first.equals("without");
-        List<String> values = rule.when().subList(keyword ? 1 : 0, rule.when().size());
-        return "%s %s `%s`"
-                .formatted(
-                        subject,
-                        first.equals("not") ? "other than" : keyword ? first : "with",
-                        String.join("`, `", values));
     }
 
     @Test

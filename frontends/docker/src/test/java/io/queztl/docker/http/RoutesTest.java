@@ -27,24 +27,6 @@ import org.junit.jupiter.params.provider.CsvSource;
 class RoutesTest {
     @TempDir Path folder = Path.of("");
 
-    /** What the manual has of them. */
-    private static String table(Routes routes) {
-        StringBuilder table = new StringBuilder("| request | if not |\n| --- | --- |\n");
-        for (Routes.Route route : routes.all()) {
-            String refusal = route.refusal();
-            table.append("| `%s %s` |".formatted(route.method(), route.path().replace("*}", "}")));
-            table.append(refusal == null ? "" : " " + refusal).append(" |\n");
-        }
-        return table.toString();
-    }
-
-    @Test
-    void manual_hasAllRequests() throws Exception {
-        Routes routes = TestEngine.routes();
-        assertThat(Files.readString(Path.of("../../docs/use/docker-api.md")))
-                .contains(table(routes));
-    }
-
     /** Sends a text to the routes as a client does, and returns all that comes. */
     private String ask(Routes routes, String text) throws Exception {
         Path socket = folder.resolve("s");

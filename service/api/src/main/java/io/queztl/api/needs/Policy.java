@@ -10,7 +10,7 @@ import java.util.Objects;
 
 /**
  * What each need allows. No feature has a list of its own; the manual's page {@code
- * docs/use/combinations.md} is generated from this table.
+ * docs/reference/combinations.md} is generated from this table.
  */
 public final class Policy {
     /** A column for each {@link Action}; a dot is {@link Verdict#YES}. */

@@ -89,7 +89,7 @@ public record Distro(String name, Publisher publisher, String folder, String fil
             @Nullable String checksums,
             @Nullable Signing signing) {
         /** Returns the environment variable that names a mirror. */
-        String mirrorVariable() {
+        public String mirrorVariable() {
             return "QUEZTL_%s_MIRROR".formatted(name.toUpperCase(Locale.ROOT));
         }
     }
