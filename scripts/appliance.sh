@@ -110,6 +110,7 @@ make_queztl() {
     local package
     package=$(scripts/package.sh --folder)
     cp -R "$package"/{queztl,dist,runtime,scripts,licenses,LICENSE} "$1/"
+    [ ! -d "$package/manual" ] || cp -R "$package/manual" "$1/"
     QUEZTL_AOT=off quietly ./queztl offline export "$1/stock" kernel generic-kernel firmware
     chmod -R u+w,a+rX "$1"
     find "$1" -exec touch -h -d "@$time" {} +
@@ -241,7 +242,7 @@ cached tools "$sources/packages.txt"
 cached debian "$sources"/{packages.txt,dpkg.cfg} ${QUEZTL_APT_SOURCES:+"$QUEZTL_APT_SOURCES"}
 cached kernel "$sources/initramfs" "$cache/debian/var/lib/dpkg/status"
 scripts/build.sh --if-needed
-cached queztl queztl scripts/{package,jdk,environment}.sh target/dist
+cached queztl queztl scripts/{package,jdk,environment}.sh target/dist docs testing/manual/site
 write_system
 say "writing the images of version $name ..."
 write_kernel system.efi "$uuid"

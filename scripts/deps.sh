@@ -2,8 +2,9 @@
 # Installs the Debian packages that this host lacks, as root or by sudo. Options choose the groups:
 #
 #   --check   for './dev check'
+#   --docs    for './dev docs'
 #   --first   for './dev test'
-#   --rest    for './dev test --rest', with those of --first
+#   --rest    for './dev test --rest', with those of --docs and --first
 #   --all     every group
 #
 # The default is what CI needs: --check --rest.
@@ -18,6 +19,7 @@ check shellcheck shellcheck
 check gcc gcc
 check /usr/include/stdio.h libc6-dev
 check /usr/include/CL/cl.h opencl-c-headers
+docs mkdocs mkdocs
 first iasl acpica-tools
 first objdump binutils
 first gcc gcc
@@ -113,11 +115,12 @@ groups=' '
 for option; do
     case $option in
         --check) groups+='check ' ;;
+        --docs) groups+='docs ' ;;
         --first) groups+='first ' ;;
-        --rest) groups+='first rest ' ;;
-        --all) groups+='check first rest long ' ;;
+        --rest) groups+='docs first rest ' ;;
+        --all) groups+='check docs first rest long ' ;;
         *)
-            echo "dev: unknown option '$option': expected --check, --first, --rest or --all." >&2
+            echo "dev: unknown option '$option': expected --check, --docs, --first, --rest or --all." >&2
             exit 2
             ;;
     esac
@@ -215,6 +218,10 @@ install_from_apt() {
 
 if [[ $groups == *' check '* ]] && ! has actionlint; then
     install_from_conda actionlint actionlint actionlint
+fi
+if [[ $groups == *' docs '* ]] && ! has mkdocs && ! has apt-get; then
+    install_from_conda mkdocs mkdocs 'mkdocs>=1.4,<2'
+    PATH=$PATH:$PWD/target/mkdocs/bin
 fi
 if [[ $groups == *' rest '* ]]; then
     # Debian 12 has no Kubernetes servers, no buildx, no current Compose or Docker client, and no rclone that serves S3.

@@ -20,6 +20,8 @@ name=queztl-$version-linux-$machine
 home=$package/$name
 rm -rf "$package"
 mkdir -p "$home/scripts"
+scripts/site.sh "$home/manual" &
+site=$!
 echo "queztl: building the bundled Java runtime ..." >&2
 "$JAVA_HOME/bin/jlink" --add-modules "$modules" --strip-java-debug-attributes --no-header-files \
     --no-man-pages --generate-cds-archive --output "$home/runtime" >"$package/jlink.log" 2>&1 || {
@@ -38,6 +40,10 @@ cp scripts/jdk.sh scripts/environment.sh "$home/scripts/"
     -m io.queztl.cli/io.queztl.cli.BundledLicenses "$home/dist" "$home/licenses"
 echo "queztl: adding the stock kernel ..." >&2
 QUEZTL_AOT=off "$home/queztl" offline export "$home/stock" kernel >/dev/null
+wait $site || {
+    [ $? = 4 ] || exit 125
+    echo "queztl: this package has the manual only as Markdown, in its folder 'docs'." >&2
+}
 if [ "${1:-}" = --folder ]; then
     echo "$home"
     exit 0
@@ -55,6 +61,8 @@ doc=$root/usr/share/doc/queztl
 for each in $manual; do
     mv "$root/usr/lib/queztl/$each" "$doc/"
 done
+# The daemon serves the site, and hosts may leave /usr/share/doc out.
+[ ! -d "$home/manual" ] || ln -s ../../../lib/queztl/manual "$doc/html"
 rm "$root/usr/lib/queztl/LICENSE"
 ln -s ../../common-licenses/Apache-2.0 "$doc/LICENSE"
 gzip -9n <CHANGELOG.md >"$doc/changelog.gz"

@@ -57,6 +57,8 @@ make_maven() {
 make_package() {
     command -v dpkg-deb >/dev/null || say "warning: without dpkg-deb, the release gets no Debian package."
     quietly scripts/package.sh
+    compgen -G 'target/package/*/manual' >/dev/null ||
+        say "warning: the packages lack the manual's site; './dev deps --docs' installs MkDocs."
     find target/package -maxdepth 1 \( -name '*.deb' -o -name '*.tar.gz' \) -exec mv {} "$new/" \;
 }
 

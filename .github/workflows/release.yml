@@ -24,7 +24,7 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/prepare
-      - run: apt-get install -y -q --no-install-recommends gpg gpg-agent mmdebstrap openssl uidmap
+      - run: apt-get install -y -q --no-install-recommends gpg gpg-agent mkdocs mmdebstrap openssl uidmap
       - name: Build all artifacts
         shell: bash
         env:

@@ -191,6 +191,7 @@ public final class Daemon implements DaemonService {
                 "/v1/docker",
                 exchange -> exchange.json(200, Map.of("host", docker.address())));
         WebFiles.addTo(router);
+        ManualFiles.addTo(router);
         server.setHandler(router);
         server.setErrorHandler(Router::refuse);
         CountDownLatch end = new CountDownLatch(1);

@@ -5,6 +5,7 @@ import io.queztl.api.request.JsonBody;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.JsonObject;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PushbackInputStream;
 import java.nio.ByteBuffer;
@@ -196,6 +197,16 @@ final class Exchange {
         response.getHeaders().put(HttpHeader.CONTENT_TYPE, type);
         response.getHeaders().put(HttpHeader.CONTENT_LENGTH, bytes.length);
         Content.Sink.write(response, true, ByteBuffer.wrap(bytes));
+        callback.succeeded();
+    }
+
+    /** Responds with content that is not held in memory. A client that stops reading times out. */
+    void respond(String type, InputStream content) throws IOException {
+        response.setStatus(200);
+        response.getHeaders().put(HttpHeader.CONTENT_TYPE, type);
+        OutputStream out = Content.Sink.asOutputStream(response);
+        content.transferTo(out);
+        out.close(); // not after a failure: a truncated response must not look complete
         callback.succeeded();
     }
 

@@ -8,12 +8,15 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /** The web console: static files that need no token, and can do nothing without one. */
 final class WebFiles {
+    static final String TEXT = "text/plain;charset=utf-8";
+
     private static final Map<String, String> TYPES =
             Map.of(
                     "html", "text/html;charset=utf-8",
                     "css", "text/css;charset=utf-8",
                     "js", "text/javascript;charset=utf-8",
                     "mjs", "text/javascript;charset=utf-8",
+                    "png", "image/png",
                     "svg", "image/svg+xml");
 
     private static final List<String> FILES =
@@ -84,6 +87,17 @@ final class WebFiles {
     }
 
     private static void serve(Exchange exchange, String file) throws IOException {
+        addHeaders(exchange);
+        exchange.respond(200, type(file), resource("web/" + file));
+    }
+
+    /** The media type of a file, by its extension. */
+    static String type(String file) {
+        return TYPES.getOrDefault(file.substring(file.lastIndexOf('.') + 1), TEXT);
+    }
+
+    /** Adds the headers of every file that a browser shows. */
+    static void addHeaders(Exchange exchange) {
         // No resources from other origins, and no framing. The terminal needs inline styles.
         exchange.header(
                 "Content-Security-Policy",
@@ -91,9 +105,5 @@ final class WebFiles {
                         + " frame-ancestors 'none'; base-uri 'none'; form-action 'none'");
         exchange.header("Referrer-Policy", "no-referrer");
         exchange.header("Cache-Control", "no-cache");
-        exchange.respond(
-                200,
-                TYPES.getOrDefault(file.substring(file.lastIndexOf('.') + 1), ""),
-                resource("web/" + file));
     }
 }

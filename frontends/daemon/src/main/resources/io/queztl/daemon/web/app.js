@@ -56,7 +56,7 @@ async function show() {
   // Aborted when the user leaves the page.
   const gone = new AbortController();
   leave = () => gone.abort();
-  const links = [...document.querySelectorAll('nav a')];
+  const links = [...document.querySelectorAll('nav a[href^="#"]')];
   const current = links.find((link) => link.hash === location.hash) ?? links[0];
   links.forEach((link) => { link.ariaCurrent = link === current ? 'page' : null; });
   if (!known()) {
