@@ -27,8 +27,14 @@ def site_path(source):
     """Files outside docs/ go to project/; '.txt' makes a browser show them instead of saving them."""
     if DOCS in source.parents:
         return str(source.relative_to(DOCS))
-    name = re.sub(r"(^|/)\.", r"\1", str(source.relative_to(CHECKOUT)))
+    name = str(source.relative_to(CHECKOUT))
     return "project/" + name + ("" if source.suffix in (".md", ".png", ".svg", ".txt") else ".txt")
+
+
+def is_published(source):
+    """Fixtures and folders stay out of the site; a link to one becomes plain text."""
+    top, *below = source.relative_to(CHECKOUT).parts or [""]
+    return source.is_file() and (not below or top in ("docs", "deploy", "licenses") or source.suffix == ".java")
 
 
 def target(page, link):
@@ -44,7 +50,7 @@ def navigation():
         pages = []
         for link in LINK.finditer(section):
             page = target(contents, link)
-            if page.suffix == ".md" and page.is_file() and page not in listed:
+            if page.suffix == ".md" and page.exists() and is_published(page) and page not in listed:
                 listed.add(page)
                 title = link[1][:1].upper() + link[1][1:]
                 pages.append({title.replace("`", ""): site_path(page)})
@@ -73,7 +79,7 @@ def on_files(files, config):
         page = pages.pop()
         for link in LINK.finditer(page.read_text("utf-8")):
             source = target(page, link)
-            if source.is_file() and not files.get_file_from_path(site_path(source)):
+            if source.exists() and is_published(source) and not files.get_file_from_path(site_path(source)):
                 add(source, site_path(source))
                 if source.suffix == ".md":
                     pages.append(source)
@@ -84,10 +90,10 @@ def on_page_markdown(markdown, page, **_):
 
     def relink(link):
         file = target(source, link)
-        if file.is_dir():
-            return link[1]
         if not file.exists():
             return link[0]  # MkDocs warns of it
+        if not is_published(file):
+            return link[1]
         path = os.path.relpath(site_path(file), Path(site_path(source)).parent)
         return f"[{link[1]}]({path}{link[3] or ''})"
 

@@ -89,7 +89,7 @@ public final class SnapshotCommand implements Callable<Integer> {
         private final Home home;
         private final HostIo io;
 
-        @Parameters(paramLabel = "SNAPSHOT", arity = "1..*")
+        @Parameters(paramLabel = "SNAPSHOT", arity = "1..*", description = "the snapshots")
         private List<String> names = List.of();
 
         Rm(Home home, HostIo io) {

@@ -27,7 +27,7 @@ final class SnapshotMergeCommand implements Callable<Integer> {
     private final Home home;
     private final HostIo io;
 
-    @Parameters(paramLabel = "SNAPSHOT", arity = "1..*")
+    @Parameters(paramLabel = "SNAPSHOT", arity = "1..*", description = "the snapshots")
     private List<String> names = List.of();
 
     SnapshotMergeCommand(Home home, HostIo io) {
