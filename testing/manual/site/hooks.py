@@ -109,6 +109,10 @@ def marked_commands(transcript):
     return re.sub(r"(?m)^\$ ((?:.*\\\n)*.*)", r"<kbd>\1</kbd>", transcript[0])
 
 
+def marked_comments(script):
+    return re.sub(r"(?m)^# .*", r'<span class="comment">\g<0></span>', script[0])
+
+
 def text_of(markup):
     markup = re.sub(r'<a class="headerlink".*?</a>', "", markup).replace("<br>", " ")
     return " ".join(html.unescape(re.sub(r"<[^>]*>", "", markup)).split())
@@ -124,6 +128,7 @@ def on_page_content(content, page, **_):
         ],
     })
     content = re.sub(r'(?s)(?<=<code class="language-console">).*?(?=</code>)', marked_commands, content)
+    content = re.sub(r'(?s)(?<=<code class="language-bash">).*?(?=</code>)', marked_comments, content)
     return re.sub(r"(?s)<table>.*?</table>", scrolling_table, content)
 
 

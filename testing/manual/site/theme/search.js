@@ -4,8 +4,9 @@
 
 const ROOT = new URL('.', document.currentScript.src);
 const MOST_RESULTS = 15;
+const PHRASE_WORDS = 3;
 // Most readers look for a task, so guides come before the reference and the internals.
-const WEIGHTS = {use: 1, tutorials: .7, concepts: .7, reference: .5};
+const WEIGHTS = {use: 1, tutorials: .7, concepts: .7, reference: .45};
 const OTHER_WEIGHT = .3;
 
 const field = document.getElementById('search');
@@ -40,17 +41,18 @@ function relevance(sections, term) {
     + Math.log1p(sum(sections, ({text}) => count(text, term)));
 }
 
-/** Returns a page's score, how many of the terms it has, and its best section. */
-function rate({url, sections}, terms, phrase) {
-  const combined = (score) => score(phrase) + sum(terms, score) / terms.length / 4;
+/** Returns a page's score, whether it has all terms or a phrase, and its best section. */
+function rate({url, sections}, terms, phrases) {
+  const combined = (score) => sum(phrases, score) + sum(terms, score) / terms.length / 4;
   const names = [sections[0].title, url.replace(/.*\/|\.html$/g, '')];
   const named = (term) => names.some((name) => count(name, term));
+  const has = (term) => named(term) || relevance(sections, term) > 0;
   const scores = sections.map((section) => combined((term) => relevance([section], term)));
   return {
     url,
     top: sections[0],
-    best: sections[named(phrase) ? 0 : scores.indexOf(Math.max(...scores))],
-    found: terms.filter((term) => named(term) || relevance(sections, term)).length,
+    best: sections[phrases.every(named) ? 0 : scores.indexOf(Math.max(...scores))],
+    found: terms.every(has) || phrases.some(has),
     score: combined((term) => (named(term) ? 5 : 0) + relevance(sections, term))
       * (WEIGHTS[url.split('/')[0]] ?? OTHER_WEIGHT),
   };
@@ -68,15 +70,15 @@ function excerpt(text, terms) {
 
 function search(words) {
   const terms = words.map((word) => pattern([word]));
-  const phrase = pattern(words);
-  // A pasted message has names that no page has, so a page may lack a third of the words.
-  const hits = PAGES.filter(({sections}) => sections.length).map((page) => rate(page, terms, phrase))
-    .filter(({found}) => 3 * found >= 2 * terms.length)
-    .sort((a, b) => b.found - a.found || b.score - a.score);
+  // A pasted message has names that no page has, so each run of a few words counts by itself.
+  const phrases = Array.from({length: Math.max(1, words.length - PHRASE_WORDS + 1)},
+    (_, start) => pattern(words.slice(start, start + PHRASE_WORDS)));
+  const hits = PAGES.filter(({sections}) => sections.length).map((page) => rate(page, terms, phrases))
+    .filter(({found}) => found).sort((a, b) => b.score - a.score);
   return hits.slice(0, MOST_RESULTS).map(({url, top, best}) =>
     element('a', {href: new URL(`${url}#${best.anchor}`, ROOT)},
       element('strong', {}, top.title), best === top ? '' : ` › ${best.title}`,
-      element('small', {}, ...excerpt(best.text, [phrase, ...terms]))));
+      element('small', {}, ...excerpt(best.text, [...phrases, ...terms]))));
 }
 
 async function show() {

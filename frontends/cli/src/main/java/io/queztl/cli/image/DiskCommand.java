@@ -81,7 +81,7 @@ public final class DiskCommand extends CommandGroup {
             description = "Lists the images in a pool, or the snapshots of an image.",
             mixinStandardHelpOptions = true)
     int list(
-            @Parameters(paramLabel = "rbd:POOL") String place,
+            @Parameters(paramLabel = "rbd:POOL", description = "the pool, or an image") String place,
             @Option(
                             names = "--snapshots",
                             description = "list the snapshots of rbd:POOL/IMAGE, the oldest first")
@@ -106,7 +106,7 @@ public final class DiskCommand extends CommandGroup {
             description =
                     "Takes a snapshot of an image. For a running VM, it has what a power cut would leave.",
             mixinStandardHelpOptions = true)
-    int snapshot(@Parameters(paramLabel = SNAPSHOT) String snapshot) {
+    int snapshot(@Parameters(paramLabel = SNAPSHOT, description = "the snapshot") String snapshot) {
         return change(_ -> ceph.snapshot(name(snapshot)));
     }
 
@@ -115,8 +115,8 @@ public final class DiskCommand extends CommandGroup {
             description = "Creates an image that shares the data of a snapshot.",
             mixinStandardHelpOptions = true)
     int cloneSnapshot(
-            @Parameters(index = "0", paramLabel = SNAPSHOT) String snapshot,
-            @Parameters(index = "1", paramLabel = "rbd:POOL/CLONE") String clone) {
+            @Parameters(index = "0", paramLabel = SNAPSHOT, description = "the snapshot") String snapshot,
+            @Parameters(index = "1", paramLabel = "rbd:POOL/CLONE", description = "the new image") String clone) {
         return change(_ -> ceph.clone(name(snapshot), name(clone)));
     }
 
@@ -124,7 +124,7 @@ public final class DiskCommand extends CommandGroup {
             name = "flatten",
             description = "Makes a clone independent of its parent.",
             mixinStandardHelpOptions = true)
-    int flatten(@Parameters(paramLabel = IMAGE) String image) {
+    int flatten(@Parameters(paramLabel = IMAGE, description = "the image") String image) {
         return change(percent -> ceph.flatten(name(image), percent));
     }
 
@@ -133,7 +133,7 @@ public final class DiskCommand extends CommandGroup {
             description =
                     "Returns an image that is not in use to a snapshot; later writes are lost.",
             mixinStandardHelpOptions = true)
-    int rollBack(@Parameters(paramLabel = SNAPSHOT) String snapshot) {
+    int rollBack(@Parameters(paramLabel = SNAPSHOT, description = "the snapshot") String snapshot) {
         return change(percent -> ceph.rollBack(name(snapshot), percent));
     }
 
@@ -143,7 +143,7 @@ public final class DiskCommand extends CommandGroup {
                     "Deletes a snapshot, or an image that is not in use. Clones go on working.",
             mixinStandardHelpOptions = true)
     int remove(
-            @Parameters(paramLabel = IMAGE + "[@SNAPSHOT]") String image,
+            @Parameters(paramLabel = IMAGE + "[@SNAPSHOT]", description = "the image or snapshot") String image,
             @Option(names = "--snapshots", description = "delete the image's snapshots with it")
                     boolean snapshots) {
         return change(percent -> ceph.remove(name(image), snapshots, percent));
@@ -154,7 +154,7 @@ public final class DiskCommand extends CommandGroup {
             description =
                     "Breaks the lock of an image. Ceph blocklists its holder; a VM that still runs on it ends.",
             mixinStandardHelpOptions = true)
-    int unlock(@Parameters(paramLabel = IMAGE) String image) {
+    int unlock(@Parameters(paramLabel = IMAGE, description = "the image") String image) {
         RbdName name = name(image).withSnapshot(null);
         return change(_ -> {
             Ceph.Holder holder = ceph.describe(name).holder();

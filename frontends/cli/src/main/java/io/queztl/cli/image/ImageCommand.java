@@ -196,7 +196,7 @@ public final class ImageCommand extends CommandGroup {
             description = "Creates an empty image.",
             mixinStandardHelpOptions = true)
     int create(
-            @Parameters(index = "0", paramLabel = "FILE") String path,
+            @Parameters(index = "0", paramLabel = "FILE", description = "the disk image") String path,
             @Parameters(index = "1", paramLabel = "SIZE", description = "such as 10G") String size,
             @Option(
                             names = "--format",
@@ -234,7 +234,7 @@ public final class ImageCommand extends CommandGroup {
 
     @Command(name = "info", description = "Describes an image.", mixinStandardHelpOptions = true)
     int info(
-            @Parameters(index = "0", paramLabel = "FILE") String path,
+            @Parameters(index = "0", paramLabel = "FILE", description = "the disk image") String path,
             @Option(names = "--format", paramLabel = "FORMAT", description = "raw or qcow2") @Nullable String format,
             @Option(names = "--backing", description = "follow backing files") boolean backing,
             @Option(names = "--json", description = "print JSON") boolean json) {
@@ -264,7 +264,7 @@ public final class ImageCommand extends CommandGroup {
             description = "Compares an image's tables with its refcounts.",
             mixinStandardHelpOptions = true)
     int check(
-            @Parameters(index = "0", paramLabel = "FILE") String path,
+            @Parameters(index = "0", paramLabel = "FILE", description = "the disk image") String path,
             @Option(names = "--format", paramLabel = "FORMAT", description = "raw or qcow2") @Nullable String format,
             @Option(names = "--backing", description = "follow backing files") boolean backing,
             @Option(names = "--json", description = "print JSON") boolean json) {
@@ -287,7 +287,7 @@ public final class ImageCommand extends CommandGroup {
             description = "Changes an image's size; added space reads as zeros.",
             mixinStandardHelpOptions = true)
     int resize(
-            @Parameters(index = "0", paramLabel = "FILE") String path,
+            @Parameters(index = "0", paramLabel = "FILE", description = "the disk image") String path,
             @Parameters(index = "1", paramLabel = "SIZE", description = "such as 10G") String size,
             @Option(names = "--format", paramLabel = "FORMAT", description = "raw or qcow2") @Nullable String format,
             @Option(names = "--backing", description = "follow backing files") boolean backing,
@@ -318,8 +318,8 @@ public final class ImageCommand extends CommandGroup {
             description = "Copies an image to a new one; zeros take no space.",
             mixinStandardHelpOptions = true)
     int convert(
-            @Parameters(index = "0", paramLabel = "FROM") String from,
-            @Parameters(index = "1", paramLabel = "TO") String to,
+            @Parameters(index = "0", paramLabel = "FROM", description = "the image to read") String from,
+            @Parameters(index = "1", paramLabel = "TO", description = "the image to write") String to,
             @Option(names = "--from-format", paramLabel = "FORMAT", description = "raw or qcow2")
                     @Nullable String fromFormat,
             @Option(
@@ -376,7 +376,7 @@ public final class ImageCommand extends CommandGroup {
             },
             mixinStandardHelpOptions = true)
     int serve(
-            @Parameters(index = "0", paramLabel = "FILE") String path,
+            @Parameters(index = "0", paramLabel = "FILE", description = "the disk image") String path,
             @Option(names = "--format", paramLabel = "FORMAT", description = "raw or qcow2") @Nullable String format,
             @Option(names = "--backing", description = "follow backing files") boolean backing,
             @Option(names = "--read-only", description = "refuse writes") boolean readOnly,

@@ -210,7 +210,7 @@ public final class PoolCommand implements Callable<Integer> {
         private final Home home;
         private final HostIo io;
 
-        @Parameters(paramLabel = "IMAGE", arity = "0..*")
+        @Parameters(paramLabel = "IMAGE", arity = "0..*", description = "the images")
         private List<String> images = List.of();
 
         @Option(names = "--any", description = "the pool of processes without a VM")

@@ -28,7 +28,7 @@ final class ShareOptions {
             names = "--volume",
             paramLabel = "FOLDER:/PATH[:ro]",
             description =
-                    "mount a host folder or file at a path in the guest, writable unless"
+                    "mount a host folder, a file or a named volume at a path in the guest, writable unless"
                             + " ':ro' is given; also '-v FOLDER:/PATH'")
     private List<String> volumeTexts = new ArrayList<>();
 
