@@ -3,8 +3,8 @@
 #
 #   --check   for './dev check'
 #   --docs    for './dev docs'
-#   --first   for './dev test'
-#   --rest    for './dev test --rest', with those of --docs and --first
+#   --first   for './dev test', with those of --docs, because later tests reuse its package
+#   --rest    for './dev test --rest', with those of --first
 #   --all     every group
 #
 # The default is what CI needs: --check --rest.
@@ -70,6 +70,7 @@ rest rbd ceph-common
 rest debootstrap debootstrap
 rest mmdebstrap mmdebstrap
 rest time time
+rest lsof lsof
 rest sqlite3 sqlite3
 rest perl perl
 rest openssl openssl
@@ -116,7 +117,7 @@ for option; do
     case $option in
         --check) groups+='check ' ;;
         --docs) groups+='docs ' ;;
-        --first) groups+='first ' ;;
+        --first) groups+='docs first ' ;;
         --rest) groups+='docs first rest ' ;;
         --all) groups+='check docs first rest long ' ;;
         *)

@@ -143,7 +143,7 @@ $installed || [ "${CI:-}" != true ]
 rm -rf ./*/*/target/surefire-reports*
 # The tests build the package again if it is missing.
 package=target/test-package.tar.gz
-[ ! -f $package ] || [ -z "$(find target/dist/.checksum queztl scripts deploy docs licenses LICENSE ./*.md \
+[ ! -f $package ] || [ -z "$(find target/dist/.checksum queztl scripts deploy docs testing/manual/site licenses LICENSE ./*.md \
     -newer $package -print -quit 2>&1)" ] || rm $package
 status=0
 if [ "$set" = first ] && [ -z "$names" ] && ! $own_modules; then

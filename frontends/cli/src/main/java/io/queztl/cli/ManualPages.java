@@ -131,9 +131,7 @@ public final class ManualPages {
     /** Returns the names of an option with its parameter, or the label of a parameter. */
     public static String head(ArgSpec argument) {
         return switch (argument) {
-            case OptionSpec option ->
-                    String.join(", ", option.names())
-                            + parameter(option);
+            case OptionSpec option -> String.join(", ", option.names()) + parameter(option);
             case PositionalParamSpec _ -> argument.paramLabel();
             default -> argument.toString();
         };

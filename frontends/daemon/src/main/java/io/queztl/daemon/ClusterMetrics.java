@@ -44,8 +44,7 @@ final class ClusterMetrics {
     }
 
     private void addFailovers(int waiting, long completed) {
-        value(Metric.CLUSTER_FAILING_OVER_VMS,
-                waiting);
+        value(Metric.CLUSTER_FAILING_OVER_VMS, waiting);
         all.add(
                 counter(Metric.CLUSTER_FAILOVERS)
                         .dataPoint(total(Labels.EMPTY, (double) completed))

@@ -58,16 +58,13 @@ final class GroupMetrics {
     }
 
     private void addValues() {
-        value(Metric.GROUP_DESIRED_MEMBERS,
-                GroupInfo::desired);
+        value(Metric.GROUP_DESIRED_MEMBERS, GroupInfo::desired);
         value(Metric.GROUP_MIN_MEMBERS, group -> group.policy().min());
         value(Metric.GROUP_MAX_MEMBERS, group -> group.policy().max());
         value(Metric.GROUP_REVISION, GroupInfo::revision);
-        value(Metric.GROUP_FAILURES,
-                GroupInfo::failures);
+        value(Metric.GROUP_FAILURES, GroupInfo::failures);
         value(Metric.GROUP_CPU_PERCENT, GroupInfo::cpuPercent);
-        value(Metric.GROUP_CPU_TARGET_PERCENT,
-                group -> group.policy().cpuTarget());
+        value(Metric.GROUP_CPU_TARGET_PERCENT, group -> group.policy().cpuTarget());
     }
 
     private void value(Metric metric, Function<GroupInfo, @Nullable Number> value) {

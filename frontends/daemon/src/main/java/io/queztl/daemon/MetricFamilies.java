@@ -31,34 +31,20 @@ final class MetricFamilies {
                     "uptimeSeconds");
 
     private final GaugeSnapshot.Builder count = gauge(Metric.VMS);
-    private final CounterSnapshot.Builder cpu =
-            counter(Metric.VM_CPU_SECONDS);
-    private final GaugeSnapshot.Builder resident =
-            gauge(Metric.VM_RESIDENT_BYTES);
-    private final GaugeSnapshot.Builder uptime =
-            gauge(Metric.VM_UPTIME_SECONDS);
-    private final GaugeSnapshot.Builder checkpointAge =
-            gauge(Metric.VM_CHECKPOINT_AGE_SECONDS);
-    private final GaugeSnapshot.Builder checkpointCopies =
-            gauge(Metric.VM_CHECKPOINT_COPIES);
-    private final CounterSnapshot.Builder statistics =
-            counter(Metric.VM_STATS);
-    private final GaugeSnapshot.Builder levels =
-            gauge(Metric.VM_STATS_CURRENT);
-    private final GaugeSnapshot.Builder deprecated =
-            gauge(Metric.VM_COUNTER);
-    private final CounterSnapshot.Builder gpuSeconds =
-            counter(Metric.VM_GPU_SECONDS);
-    private final GaugeSnapshot.Builder gpuMemory =
-            gauge(Metric.VM_GPU_MEMORY_BYTES);
-    private final CounterSnapshot.Builder diskBytes =
-            counter(Metric.VM_DISK_BYTES);
-    private final HistogramSnapshot.Builder diskSeconds =
-            histogram(Metric.VM_DISK_SECONDS);
-    private final CounterSnapshot.Builder netBytes =
-            counter(Metric.VM_NETWORK_BYTES);
-    private final HistogramSnapshot.Builder netSeconds =
-            histogram(Metric.VM_NETWORK_SECONDS);
+    private final CounterSnapshot.Builder cpu = counter(Metric.VM_CPU_SECONDS);
+    private final GaugeSnapshot.Builder resident = gauge(Metric.VM_RESIDENT_BYTES);
+    private final GaugeSnapshot.Builder uptime = gauge(Metric.VM_UPTIME_SECONDS);
+    private final GaugeSnapshot.Builder checkpointAge = gauge(Metric.VM_CHECKPOINT_AGE_SECONDS);
+    private final GaugeSnapshot.Builder checkpointCopies = gauge(Metric.VM_CHECKPOINT_COPIES);
+    private final CounterSnapshot.Builder statistics = counter(Metric.VM_STATS);
+    private final GaugeSnapshot.Builder levels = gauge(Metric.VM_STATS_CURRENT);
+    private final GaugeSnapshot.Builder deprecated = gauge(Metric.VM_COUNTER);
+    private final CounterSnapshot.Builder gpuSeconds = counter(Metric.VM_GPU_SECONDS);
+    private final GaugeSnapshot.Builder gpuMemory = gauge(Metric.VM_GPU_MEMORY_BYTES);
+    private final CounterSnapshot.Builder diskBytes = counter(Metric.VM_DISK_BYTES);
+    private final HistogramSnapshot.Builder diskSeconds = histogram(Metric.VM_DISK_SECONDS);
+    private final CounterSnapshot.Builder netBytes = counter(Metric.VM_NETWORK_BYTES);
+    private final HistogramSnapshot.Builder netSeconds = histogram(Metric.VM_NETWORK_SECONDS);
 
     static GaugeSnapshot.Builder gauge(Metric metric) {
         return GaugeSnapshot.builder().name(metric.family()).help(metric.help());

@@ -28,14 +28,10 @@ final class StorageMetrics {
     private StorageMetrics() {}
 
     static List<MetricSnapshot> of(Home home, List<ScheduleInfo> schedules) {
-        GaugeSnapshot.Builder failed =
-                gauge(Metric.BACKUP_FAILED);
-        GaugeSnapshot.Builder age =
-                gauge(Metric.BACKUP_AGE_SECONDS);
-        GaugeSnapshot.Builder interval =
-                gauge(Metric.BACKUP_INTERVAL_SECONDS);
-        GaugeSnapshot.Builder verified =
-                gauge(Metric.BACKUP_VERIFIED_AGE_SECONDS);
+        GaugeSnapshot.Builder failed = gauge(Metric.BACKUP_FAILED);
+        GaugeSnapshot.Builder age = gauge(Metric.BACKUP_AGE_SECONDS);
+        GaugeSnapshot.Builder interval = gauge(Metric.BACKUP_INTERVAL_SECONDS);
+        GaugeSnapshot.Builder verified = gauge(Metric.BACKUP_VERIFIED_AGE_SECONDS);
         for (ScheduleInfo each : schedules) {
             Labels labels =
                     Labels.of(
@@ -69,8 +65,7 @@ final class StorageMetrics {
     }
 
     private static MetricSnapshot newest(Home home) {
-        GaugeSnapshot.Builder newest =
-                gauge(Metric.BACKUP_NEWEST_AGE_SECONDS);
+        GaugeSnapshot.Builder newest = gauge(Metric.BACKUP_NEWEST_AGE_SECONDS);
         Map<String, Instant> taken = BackupResults.read(home).newest();
         for (Target vm : Target.of(VmStore.of(home))) {
             if (!vm.optional()) {

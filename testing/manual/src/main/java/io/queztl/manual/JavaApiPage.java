@@ -109,7 +109,9 @@ final class JavaApiPage {
                         isStatic(method.getModifiers()) ? "static " : "",
                         name,
                         listed(method.getParameters()),
-                        method.getThrows().isEmpty() ? "" : " throws " + listed(method.getThrows()));
+                        method.getThrows().isEmpty()
+                                ? ""
+                                : " throws " + listed(method.getThrows()));
     }
 
     private static String nullable(ModifiersTree modifiers) {

@@ -78,12 +78,14 @@ final class Variables {
         List<String> problems = new ArrayList<>();
         readers.forEach((name, reader) -> {
             if (!listed.contains(name)) {
-                problems.add("%s uses the variable %s; add it to %s.".formatted(reader, name, LIST));
+                problems.add(
+                        "%s uses the variable %s; add it to %s.".formatted(reader, name, LIST));
             }
         });
         for (String name : listed) {
             if (name.startsWith(PREFIX) && !readers.containsKey(name)) {
-                problems.add("nothing uses the variable %s; remove it from %s.".formatted(name, LIST));
+                problems.add(
+                        "nothing uses the variable %s; remove it from %s.".formatted(name, LIST));
             }
         }
         return problems;

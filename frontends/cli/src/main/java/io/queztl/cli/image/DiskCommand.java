@@ -81,7 +81,8 @@ public final class DiskCommand extends CommandGroup {
             description = "Lists the images in a pool, or the snapshots of an image.",
             mixinStandardHelpOptions = true)
     int list(
-            @Parameters(paramLabel = "rbd:POOL", description = "the pool, or an image") String place,
+            @Parameters(paramLabel = "rbd:POOL", description = "the pool, or an image")
+                    String place,
             @Option(
                             names = "--snapshots",
                             description = "list the snapshots of rbd:POOL/IMAGE, the oldest first")
@@ -115,8 +116,10 @@ public final class DiskCommand extends CommandGroup {
             description = "Creates an image that shares the data of a snapshot.",
             mixinStandardHelpOptions = true)
     int cloneSnapshot(
-            @Parameters(index = "0", paramLabel = SNAPSHOT, description = "the snapshot") String snapshot,
-            @Parameters(index = "1", paramLabel = "rbd:POOL/CLONE", description = "the new image") String clone) {
+            @Parameters(index = "0", paramLabel = SNAPSHOT, description = "the snapshot")
+                    String snapshot,
+            @Parameters(index = "1", paramLabel = "rbd:POOL/CLONE", description = "the new image")
+                    String clone) {
         return change(_ -> ceph.clone(name(snapshot), name(clone)));
     }
 
@@ -143,7 +146,8 @@ public final class DiskCommand extends CommandGroup {
                     "Deletes a snapshot, or an image that is not in use. Clones go on working.",
             mixinStandardHelpOptions = true)
     int remove(
-            @Parameters(paramLabel = IMAGE + "[@SNAPSHOT]", description = "the image or snapshot") String image,
+            @Parameters(paramLabel = IMAGE + "[@SNAPSHOT]", description = "the image or snapshot")
+                    String image,
             @Option(names = "--snapshots", description = "delete the image's snapshots with it")
                     boolean snapshots) {
         return change(percent -> ceph.remove(name(image), snapshots, percent));

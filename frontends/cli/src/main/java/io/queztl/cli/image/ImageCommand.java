@@ -196,7 +196,8 @@ public final class ImageCommand extends CommandGroup {
             description = "Creates an empty image.",
             mixinStandardHelpOptions = true)
     int create(
-            @Parameters(index = "0", paramLabel = "FILE", description = "the disk image") String path,
+            @Parameters(index = "0", paramLabel = "FILE", description = "the disk image")
+                    String path,
             @Parameters(index = "1", paramLabel = "SIZE", description = "such as 10G") String size,
             @Option(
                             names = "--format",
@@ -210,7 +211,11 @@ public final class ImageCommand extends CommandGroup {
                             defaultValue = "64K",
                             description = "cluster size of a qcow2 image")
                     String cluster,
-            @Option(names = "--qcow2-version", paramLabel = "N", defaultValue = "3", description = "2 or 3")
+            @Option(
+                            names = "--qcow2-version",
+                            paramLabel = "N",
+                            defaultValue = "3",
+                            description = "2 or 3")
                     int version,
             @Option(names = "--json", description = "print the result as JSON") boolean json) {
         return guarded(() -> {
@@ -234,8 +239,10 @@ public final class ImageCommand extends CommandGroup {
 
     @Command(name = "info", description = "Describes an image.", mixinStandardHelpOptions = true)
     int info(
-            @Parameters(index = "0", paramLabel = "FILE", description = "the disk image") String path,
-            @Option(names = "--format", paramLabel = "FORMAT", description = "raw or qcow2") @Nullable String format,
+            @Parameters(index = "0", paramLabel = "FILE", description = "the disk image")
+                    String path,
+            @Option(names = "--format", paramLabel = "FORMAT", description = "raw or qcow2")
+                    @Nullable String format,
             @Option(names = "--backing", description = "follow backing files") boolean backing,
             @Option(names = "--json", description = "print JSON") boolean json) {
         return guarded(() -> {
@@ -264,8 +271,10 @@ public final class ImageCommand extends CommandGroup {
             description = "Compares an image's tables with its refcounts.",
             mixinStandardHelpOptions = true)
     int check(
-            @Parameters(index = "0", paramLabel = "FILE", description = "the disk image") String path,
-            @Option(names = "--format", paramLabel = "FORMAT", description = "raw or qcow2") @Nullable String format,
+            @Parameters(index = "0", paramLabel = "FILE", description = "the disk image")
+                    String path,
+            @Option(names = "--format", paramLabel = "FORMAT", description = "raw or qcow2")
+                    @Nullable String format,
             @Option(names = "--backing", description = "follow backing files") boolean backing,
             @Option(names = "--json", description = "print JSON") boolean json) {
         return guarded(() -> {
@@ -287,9 +296,11 @@ public final class ImageCommand extends CommandGroup {
             description = "Changes an image's size; added space reads as zeros.",
             mixinStandardHelpOptions = true)
     int resize(
-            @Parameters(index = "0", paramLabel = "FILE", description = "the disk image") String path,
+            @Parameters(index = "0", paramLabel = "FILE", description = "the disk image")
+                    String path,
             @Parameters(index = "1", paramLabel = "SIZE", description = "such as 10G") String size,
-            @Option(names = "--format", paramLabel = "FORMAT", description = "raw or qcow2") @Nullable String format,
+            @Option(names = "--format", paramLabel = "FORMAT", description = "raw or qcow2")
+                    @Nullable String format,
             @Option(names = "--backing", description = "follow backing files") boolean backing,
             @Option(names = "--shrink", description = "allow a smaller size, which loses data")
                     boolean shrink,
@@ -318,8 +329,10 @@ public final class ImageCommand extends CommandGroup {
             description = "Copies an image to a new one; zeros take no space.",
             mixinStandardHelpOptions = true)
     int convert(
-            @Parameters(index = "0", paramLabel = "FROM", description = "the image to read") String from,
-            @Parameters(index = "1", paramLabel = "TO", description = "the image to write") String to,
+            @Parameters(index = "0", paramLabel = "FROM", description = "the image to read")
+                    String from,
+            @Parameters(index = "1", paramLabel = "TO", description = "the image to write")
+                    String to,
             @Option(names = "--from-format", paramLabel = "FORMAT", description = "raw or qcow2")
                     @Nullable String fromFormat,
             @Option(
@@ -376,11 +389,17 @@ public final class ImageCommand extends CommandGroup {
             },
             mixinStandardHelpOptions = true)
     int serve(
-            @Parameters(index = "0", paramLabel = "FILE", description = "the disk image") String path,
-            @Option(names = "--format", paramLabel = "FORMAT", description = "raw or qcow2") @Nullable String format,
+            @Parameters(index = "0", paramLabel = "FILE", description = "the disk image")
+                    String path,
+            @Option(names = "--format", paramLabel = "FORMAT", description = "raw or qcow2")
+                    @Nullable String format,
             @Option(names = "--backing", description = "follow backing files") boolean backing,
             @Option(names = "--read-only", description = "refuse writes") boolean readOnly,
-            @Option(names = "--export", paramLabel = "NAME", defaultValue = "", description = "name of the export")
+            @Option(
+                            names = "--export",
+                            paramLabel = "NAME",
+                            defaultValue = "",
+                            description = "name of the export")
                     String export,
             @Option(names = "--socket", paramLabel = "PATH", description = "a Unix socket")
                     @Nullable Path socket,

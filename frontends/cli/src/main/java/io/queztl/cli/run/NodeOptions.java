@@ -17,8 +17,7 @@ final class NodeOptions {
     @Option(
             names = "--transport",
             paramLabel = "tls|tcp|ucx",
-            description =
-                    "what connects the nodes of --nodes; only tls, the default, is encrypted")
+            description = "what connects the nodes of --nodes; only tls, the default, is encrypted")
     private @Nullable String transport;
 
     @Option(

@@ -21,15 +21,13 @@ final class RuleOptions {
     @Option(
             names = "--affinity",
             paramLabel = "NAME",
-            description =
-                    "run a persistent VM on a node that has this VM, or a VM of this group")
+            description = "run a persistent VM on a node that has this VM, or a VM of this group")
     private List<String> affinity = new ArrayList<>();
 
     @Option(
             names = "--anti-affinity",
             paramLabel = "NAME",
-            description =
-                    "keep a persistent VM off the nodes of this VM, or a VM of this group")
+            description = "keep a persistent VM off the nodes of this VM, or a VM of this group")
     private List<String> antiAffinity = new ArrayList<>();
 
     /** For picocli. */

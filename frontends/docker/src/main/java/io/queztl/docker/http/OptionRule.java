@@ -13,7 +13,8 @@ import org.jspecify.annotations.Nullable;
  * @param when the values that the row is for; empty for all
  * @param advice the reason and the way out; empty if the field is applied
  */
-public record OptionRule(Verdict verdict, String field, String option, List<String> when, String advice) {
+public record OptionRule(
+        Verdict verdict, String field, String option, List<String> when, String advice) {
     private static final int LONGEST_VALUE = 200;
 
     /** How a field is treated. */

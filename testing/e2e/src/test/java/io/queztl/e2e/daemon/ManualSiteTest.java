@@ -85,7 +85,8 @@ class ManualSiteTest {
 
     private static void open(Browser browser, String url) throws Exception {
         browser.open(url);
-        browser.await("location.href === '%s' && document.readyState === 'complete'".formatted(url));
+        browser.await(
+                "location.href === '%s' && document.readyState === 'complete'".formatted(url));
     }
 
     /** Returns the value of a promise, or its error. */

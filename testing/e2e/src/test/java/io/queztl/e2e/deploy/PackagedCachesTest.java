@@ -1,7 +1,7 @@
 package io.queztl.e2e.deploy;
 
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.OwnFolders;
@@ -31,7 +31,11 @@ class PackagedCachesTest {
         OwnFolders user =
                 new OwnFolders(
                         folder,
-                        List.of("env", "QUEZTL_AOT=", "XDG_CACHE_HOME=" + cache, installed + "/queztl"));
+                        List.of(
+                                "env",
+                                "QUEZTL_AOT=",
+                                "XDG_CACHE_HOME=" + cache,
+                                installed + "/queztl"));
         try {
             user.done("run", "-d", "--name", "vm", "--exec", "sleep 1000");
             user.done("docker");
@@ -44,6 +48,10 @@ class PackagedCachesTest {
 
     /** A JVM unmaps a cache that it rejects. */
     private static String mappedCaches(Path installed) throws Exception {
-        return Tool.run("sh", "-c", "grep -hsF \"$0/queztl.\" /proc/[0-9]*/maps || true", installed.toString());
+        return Tool.run(
+                "sh",
+                "-c",
+                "grep -hsF \"$0/queztl.\" /proc/[0-9]*/maps || true",
+                installed.toString());
     }
 }

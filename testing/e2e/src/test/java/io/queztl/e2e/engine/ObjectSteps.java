@@ -181,14 +181,23 @@ record ObjectSteps(Random random, Names names) {
                                             ? "without networks"
                                             : "no member");
                     // For a stopped member, Docker replaces the aliases, and podman keeps them.
-                    List<String> aliases = before.at("/NetworkSettings/Networks/" + network + "/Aliases")
-                            .valueStream().map(JsonNode::asString).filter(alias -> alias.startsWith("alias-")).toList();
+                    List<String> aliases =
+                            before.at("/NetworkSettings/Networks/" + network + "/Aliases")
+                                    .valueStream()
+                                    .map(JsonNode::asString)
+                                    .filter(alias -> alias.startsWith("alias-"))
+                                    .toList();
                     seen.status(
                             engine.ask(
                                     "POST /networks/{id}/" + action,
                                     network,
-                                    aliases.isEmpty() || action.equals("disconnect") ? Map.of("Container", container)
-                                    : Map.of("Container", container, "EndpointConfig", Map.of("Aliases", aliases))));
+                                    aliases.isEmpty() || action.equals("disconnect")
+                                            ? Map.of("Container", container)
+                                            : Map.of(
+                                                    "Container",
+                                                    container,
+                                                    "EndpointConfig",
+                                                    Map.of("Aliases", aliases))));
                 });
     }
 

@@ -27,8 +27,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 
 /**
- * The example of {@code docs/use/java.md}. It runs in a network namespace, with its TAP
- * interfaces.
+ * The example of {@code docs/use/java.md}. It runs in a network namespace, with its TAP interfaces.
  */
 public class OwnMachineTest extends OwnFoldersFixture {
     @Test

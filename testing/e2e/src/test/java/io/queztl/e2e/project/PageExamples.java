@@ -35,8 +35,9 @@ final class PageExamples {
         List<Path> pages = new ArrayList<>();
         try (Stream<Path> files = Files.walk(checkout.resolve("docs"))) {
             files.filter(file -> file.toString().endsWith(".md"))
-                    // These repeat the commands' help, whose examples have their own test.
-                    .filter(file -> !file.startsWith(checkout.resolve("docs/reference/commands")))
+                    // These repeat help and Javadoc, whose examples have their own tests.
+                    .filter(file ->
+                            !file.toString().matches(".*/reference/(commands/.*|java-api.md)"))
                     .sorted()
                     .forEach(pages::add);
         }

@@ -29,7 +29,7 @@ class PagesTest {
     /** A class, whose name has two capitals at least, and perhaps a member of it. */
     private static final Pattern CLASS =
             Pattern.compile(
-                    "`(?!queztl\\.)(?:[a-z]+\\.)*([A-Z][a-z0-9]+[A-Z]\\w*)(?:\\.(\\w+))?(?:\\([^`]*)?`");
+                    "`(?!queztl\\.|[0-9A-F]{40})(?:[a-z]+\\.)*([A-Z][a-z0-9]+[A-Z]\\w*)(?:\\.(\\w+))?(?:\\([^`]*)?`");
 
     /** Names of the JDK's, of its options and of the compiler's checks. */
     private static final Set<String> FOREIGN =
@@ -119,6 +119,23 @@ class PagesTest {
             }
         }
         assertThat(broken).isEmpty();
+    }
+
+    @Test
+    void tutorialsAndGuides_haveAtMost15PercentOfTheirWordsInTables() throws IOException {
+        Pattern word = Pattern.compile("\\S*\\w\\S*");
+        long all = 0;
+        long inTables = 0;
+        for (Path page : files(".*\\.md")) {
+            if (CHECKOUT.relativize(page).toString().matches("docs/(tutorials|use)/.*")) {
+                for (String line : Files.readAllLines(page)) {
+                    long words = word.matcher(line).results().count();
+                    all += words;
+                    inTables += line.startsWith("|") ? words : 0;
+                }
+            }
+        }
+        assertThat(100.0 * inTables / all).isLessThanOrEqualTo(15);
     }
 
     /** A piece may be from the middle of a method. */
