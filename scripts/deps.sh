@@ -2,7 +2,8 @@
 # Installs the Debian packages that this host lacks, as root or by sudo. Options choose the groups:
 #
 #   --check   for './dev check'
-#   --first   for './dev test'
+#   --docs    for './dev docs'
+#   --first   for './dev test', with those of --docs, because later tests reuse its package
 #   --rest    for './dev test --rest', with those of --first
 #   --all     every group
 #
@@ -18,6 +19,7 @@ check shellcheck shellcheck
 check gcc gcc
 check /usr/include/stdio.h libc6-dev
 check /usr/include/CL/cl.h opencl-c-headers
+docs mkdocs mkdocs
 first iasl acpica-tools
 first objdump binutils
 first gcc gcc
@@ -68,6 +70,7 @@ rest rbd ceph-common
 rest debootstrap debootstrap
 rest mmdebstrap mmdebstrap
 rest time time
+rest lsof lsof
 rest sqlite3 sqlite3
 rest perl perl
 rest openssl openssl
@@ -113,11 +116,12 @@ groups=' '
 for option; do
     case $option in
         --check) groups+='check ' ;;
-        --first) groups+='first ' ;;
-        --rest) groups+='first rest ' ;;
-        --all) groups+='check first rest long ' ;;
+        --docs) groups+='docs ' ;;
+        --first) groups+='docs first ' ;;
+        --rest) groups+='docs first rest ' ;;
+        --all) groups+='check docs first rest long ' ;;
         *)
-            echo "dev: unknown option '$option': expected --check, --first, --rest or --all." >&2
+            echo "dev: unknown option '$option': expected --check, --docs, --first, --rest or --all." >&2
             exit 2
             ;;
     esac
@@ -215,6 +219,10 @@ install_from_apt() {
 
 if [[ $groups == *' check '* ]] && ! has actionlint; then
     install_from_conda actionlint actionlint actionlint
+fi
+if [[ $groups == *' docs '* ]] && ! has mkdocs && ! has apt-get; then
+    install_from_conda mkdocs mkdocs 'mkdocs>=1.4,<2'
+    PATH=$PATH:$PWD/target/mkdocs/bin
 fi
 if [[ $groups == *' rest '* ]]; then
     # Debian 12 has no Kubernetes servers, no buildx, no current Compose or Docker client, and no rclone that serves S3.

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Builds the packages for users without a checkout: an archive with its own Java and the stock kernel
 # and, if dpkg-deb is available, an equivalent Debian package. Both go to target/package. --archive
-# builds only the archive, and --folder only its content.
+# builds only the archive, and --folder only its content, both without AOT caches.
 set -eu
 cd "$(dirname "$0")/.."
 . scripts/jdk.sh
@@ -20,6 +20,8 @@ name=queztl-$version-linux-$machine
 home=$package/$name
 rm -rf "$package"
 mkdir -p "$home/scripts"
+scripts/site.sh "$home/manual" &
+site=$!
 echo "queztl: building the bundled Java runtime ..." >&2
 "$JAVA_HOME/bin/jlink" --add-modules "$modules" --strip-java-debug-attributes --no-header-files \
     --no-man-pages --generate-cds-archive --output "$home/runtime" >"$package/jlink.log" 2>&1 || {
@@ -38,10 +40,15 @@ cp scripts/jdk.sh scripts/environment.sh "$home/scripts/"
     -m io.queztl.cli/io.queztl.cli.BundledLicenses "$home/dist" "$home/licenses"
 echo "queztl: adding the stock kernel ..." >&2
 QUEZTL_AOT=off "$home/queztl" offline export "$home/stock" kernel >/dev/null
+wait $site || {
+    [ $? = 4 ] || exit 125
+    echo "queztl: this package has the manual only as Markdown, in its folder 'docs'." >&2
+}
 if [ "${1:-}" = --folder ]; then
     echo "$home"
     exit 0
 fi
+[ "${1:-}" = --archive ] || scripts/train-aot.sh "$home" /opt/queztl
 tar -C "$package" --owner=0 --group=0 --sort=name -czf "$package/$name.tar.gz" "$name"
 echo "$package/$name.tar.gz"
 
@@ -55,6 +62,8 @@ doc=$root/usr/share/doc/queztl
 for each in $manual; do
     mv "$root/usr/lib/queztl/$each" "$doc/"
 done
+# The daemon serves the site, and hosts may leave /usr/share/doc out.
+[ ! -d "$home/manual" ] || ln -s ../../../lib/queztl/manual "$doc/html"
 rm "$root/usr/lib/queztl/LICENSE"
 ln -s ../../common-licenses/Apache-2.0 "$doc/LICENSE"
 gzip -9n <CHANGELOG.md >"$doc/changelog.gz"
@@ -68,6 +77,7 @@ gzip -9n <CHANGELOG.md >"$doc/changelog.gz"
 cp -R "$root/usr/lib/queztl/share/." "$root/usr/share/"
 rm -rf "$root/usr/lib/queztl/share"
 find "$root/usr/share/man" -type f -exec gzip -9n {} +
+scripts/train-aot.sh "$root/usr/lib/queztl" /usr/lib/queztl
 ln -s ../lib/queztl/queztl "$root/usr/bin/queztl"
 cp deploy/systemd/*.service "$root/usr/lib/systemd/user/"
 grep . >"$root/DEBIAN/control" <<CONTROL
