@@ -70,7 +70,6 @@ rest rbd ceph-common
 rest debootstrap debootstrap
 rest mmdebstrap mmdebstrap
 rest time time
-rest lsof lsof
 rest sqlite3 sqlite3
 rest perl perl
 rest openssl openssl

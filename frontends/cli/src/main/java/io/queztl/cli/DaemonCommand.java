@@ -1,5 +1,9 @@
 package io.queztl.cli;
 
+import io.queztl.node.DaemonClient;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Spec;
+import java.util.Objects;
 import io.queztl.api.DaemonService;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
@@ -33,6 +37,8 @@ import picocli.CommandLine.Option;
 public final class DaemonCommand implements Callable<Integer> {
     private final Home home;
     private final HostIo io;
+
+    @Spec private @Nullable CommandSpec command;
 
     @Option(
             names = "--listen",
@@ -92,6 +98,9 @@ public final class DaemonCommand implements Callable<Integer> {
                             + " line, and includes VM events (default: text)")
     private String log = "text";
 
+    @Option(names = "--stop", description = "only stop the running daemon; VMs keep running")
+    private boolean stop;
+
     @Option(names = "--idle", hidden = true)
     private boolean idle;
 
@@ -101,7 +110,7 @@ public final class DaemonCommand implements Callable<Integer> {
     }
 
     @Override
-    public Integer call() throws InterruptedException {
+    public Integer call() throws IOException, InterruptedException {
         if (starts < 0 || waiting < 0) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT, "--starts and --waiting must not be negative.");
@@ -113,6 +122,9 @@ public final class DaemonCommand implements Callable<Integer> {
         }
         if (fingerprint && printCertificate) {
             throw CommandException.usage("--fingerprint and --certificate exclude each other.");
+        }
+        if (stop) {
+            return stop();
         }
         if (printCertificate) {
             return printCertificate();
@@ -145,6 +157,16 @@ public final class DaemonCommand implements Callable<Integer> {
                         waiting,
                         log.equals("json")),
                 io.err());
+        return ExitStatus.OK;
+    }
+
+    private int stop() throws IOException, InterruptedException {
+        if (Objects.requireNonNull(command).commandLine().getParseResult().matchedOptions().size() > 1) {
+            throw CommandException.usage("--stop takes no other option; start the daemon with a second command.");
+        }
+        if (!new DaemonClient(home).stop()) {
+            io.err().println("queztl: the daemon is not running.");
+        }
         return ExitStatus.OK;
     }
 

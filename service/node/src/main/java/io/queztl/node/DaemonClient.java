@@ -1,5 +1,7 @@
 package io.queztl.node;
 
+import io.queztl.base.process.ProcessText;
+import io.queztl.linux.DescriptorSocket;
 import io.queztl.api.rpc.RpcClient;
 import io.queztl.api.rpc.RpcConnection;
 import io.queztl.base.CommandException;
@@ -40,6 +42,7 @@ public final class DaemonClient {
     private static final long START_SECONDS = 600;
 
     private static final long KEEPER_SECONDS = 60;
+    private static final long STOP_SECONDS = 120;
     private static final long OTHER_MILLIS = 500;
 
     private final Home home;
@@ -96,6 +99,36 @@ public final class DaemonClient {
         throw new CommandException(
                 ErrorCode.HOST_FAILURE,
                 "cannot start the daemon; see %s for the reason.".formatted(log));
+    }
+
+    /**
+     * Ends the daemon by SIGTERM, and waits for its end.
+     *
+     * @return false if none was running
+     * @throws CommandException if it cannot be signalled, or does not end
+     */
+    public boolean stop() throws IOException, InterruptedException {
+        if (!isRunning()) {
+            return false;
+        }
+        int pid = DescriptorSocket.listener(RuntimeFolder.of(home).path().resolve(SOCKET));
+        ProcessHandle daemon = pid > 0 ? ProcessHandle.of(pid).orElse(null) : null;
+        if (daemon == null || !daemon.destroy()) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "cannot stop the daemon: its process is not visible from here; stop it where it was started.");
+        }
+        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(STOP_SECONDS);
+        // A process that has ended has no command line, even if its parent never reaps it.
+        while (!ProcessText.commandLine(daemon).isEmpty()) {
+            if (System.nanoTime() - end > 0) {
+                throw new CommandException(
+                        ErrorCode.CONFLICT,
+                        "the daemon has not ended within %d s; end it with 'kill -9 %d'.".formatted(STOP_SECONDS, pid));
+            }
+            Thread.sleep(POLL_MILLIS);
+        }
+        return true;
     }
 
     /**

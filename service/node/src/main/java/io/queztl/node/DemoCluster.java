@@ -1,5 +1,6 @@
 package io.queztl.node;
 
+import org.jspecify.annotations.Nullable;
 import io.queztl.api.cluster.ClusterService;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.base.CommandException;
@@ -40,6 +41,7 @@ public final class DemoCluster {
 
     private static final int FIRST_SUBNET = 10;
     private static final int SUBNETS = 240;
+    private static final Duration KILL_LIMIT = Duration.ofMinutes(2);
     private static final Duration TOKEN_VALIDITY = Duration.ofHours(1);
 
     private final Home user;
@@ -156,11 +158,7 @@ public final class DemoCluster {
      */
     public boolean down() {
         boolean existed = Files.exists(folder);
-        // A daemon and its link process start each other again, so repeat until none is left.
-        for (List<ProcessHandle> all = processes(); !all.isEmpty(); all = processes()) {
-            all.forEach(ProcessHandle::destroyForcibly);
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100));
-        }
+        killProcesses(null);
         FileTrees.deleteQuietly(folder);
         FileTrees.deleteQuietly(RuntimeFolder.of(user).path().resolve(DemoNode.FOLDER));
         if (Files.exists(folder)) {
@@ -171,10 +169,35 @@ public final class DemoCluster {
         return existed;
     }
 
-    private List<ProcessHandle> processes() {
+    /** Kills the daemon and the VMs of a node, as a crash of its host would. Its files stay. */
+    public void kill(String node) {
+        if (!node.matches("node\\d+") || !Files.exists(folder.resolve(node))) {
+            throw new CommandException(
+                    ErrorCode.NOT_FOUND,
+                    "the demo has no node '%s'; 'queztl cluster status' lists them.".formatted(node));
+        }
+        killProcesses(node);
+    }
+
+    /** Kills those of one node, or for null of all. */
+    private void killProcesses(@Nullable String node) {
+        long end = System.nanoTime() + KILL_LIMIT.toNanos();
+        // A daemon and its link process start each other again, so repeat until none is left.
+        for (List<ProcessHandle> all = processes(node); !all.isEmpty(); all = processes(node)) {
+            if (System.nanoTime() - end > 0) {
+                throw new CommandException(
+                        ErrorCode.HOST_FAILURE,
+                        "process %d of the demo was killed, but has not ended; check the host's disks.".formatted(all.getFirst().pid()));
+            }
+            all.forEach(ProcessHandle::destroyForcibly);
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100));
+        }
+    }
+
+    private List<ProcessHandle> processes(@Nullable String node) {
         long self = ProcessHandle.current().pid();
         return ProcessHandle.allProcesses()
-                .filter(each -> each.pid() != self && belongs(each))
+                .filter(each -> each.pid() != self && belongs(each, node))
                 .toList();
     }
 
@@ -182,7 +205,7 @@ public final class DemoCluster {
      * Other programs of the user's shell have the variable too, so the main module is checked as
      * well.
      */
-    private boolean belongs(ProcessHandle process) {
+    private boolean belongs(ProcessHandle process, @Nullable String node) {
         try {
             List<String> arguments = ProcessText.commandLine(process);
             if (arguments.contains("--down")
@@ -190,7 +213,7 @@ public final class DemoCluster {
                 return false;
             }
             Map<String, String> environment = ProcessText.environment(process);
-            return environment.containsKey(DemoNode.VARIABLE)
+            return environment.get(DemoNode.VARIABLE) instanceof String own && (node == null || node.equals(own))
                     && new DemoCluster(new Home(environment)).folder.equals(folder);
         } catch (CommandException e) {
             return false; // its variables name no usable folders

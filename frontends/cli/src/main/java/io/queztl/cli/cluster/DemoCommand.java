@@ -35,6 +35,9 @@ final class DemoCommand implements Callable<Integer> {
     @Option(names = "--down", description = "Remove the demo's nodes, with their VMs and files.")
     private boolean down;
 
+    @Option(names = "--kill", paramLabel = "NODE", description = "Kill a node's daemon and VMs, to try a failover. 'cluster demo' starts the node again.")
+    private @Nullable String killed;
+
     DemoCommand(Home home, HostIo io) {
         this.home = home;
         this.io = io;
@@ -43,6 +46,13 @@ final class DemoCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException, InterruptedException {
         DemoCluster demo = new DemoCluster(home);
+        if (killed != null) {
+            if (down || nodes != null) {
+                throw CommandException.usage("--kill excludes --down and --nodes.");
+            }
+            demo.kill(killed);
+            return 0;
+        }
         if (!down) {
             demo.up(
                     Objects.requireNonNullElse(nodes, DEFAULT_NODES),
