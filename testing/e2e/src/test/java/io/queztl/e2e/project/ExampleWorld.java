@@ -48,21 +48,7 @@ public final class ExampleWorld {
         if (line.contains("cloud")) {
             cloudImages();
         }
-        ExampleTerminal terminal = new ExampleTerminal(line, folder, environment);
-        if (line.startsWith("eval ") && line.contains("cluster demo")) {
-            // Each line has a shell of its own, so the export would not reach the next one.
-            environment.put(DemoNode.VARIABLE, DemoCluster.name(1));
-        }
-        return terminal;
-    }
-
-    /** Removes the demo cluster, if a line has started one. */
-    void endDemo() throws Exception {
-        if (environment.remove(DemoNode.VARIABLE) != null) {
-            try (ExampleTerminal terminal = type("queztl cluster demo --down")) {
-                terminal.end(0);
-            }
-        }
+        return new ExampleTerminal(line, folder, environment);
     }
 
     private Path program(String name, String text) throws IOException {
@@ -95,7 +81,6 @@ public final class ExampleWorld {
         environment.put("XDG_CACHE_HOME", folder.resolve("cache").toString());
         environment.put("XDG_RUNTIME_DIR", folder.resolve("run").toString());
         environment.put("TERM", "linux");
-        Files.copy(Path.of("../../README.md"), folder.resolve("README.md"));
         CacheFolder cache = CacheFolder.of(new Home(System.getenv()));
         StockGuest guest = StockGuest.obtain(cache, line2 -> {});
         Files.copy(guest.kernel(), folder.resolve("vmlinuz"));

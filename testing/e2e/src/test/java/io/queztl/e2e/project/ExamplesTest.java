@@ -100,7 +100,6 @@ class ExamplesTest {
             }
         } finally {
             running.forEach(ExampleTerminal::close);
-            world.endDemo();
         }
     }
 }

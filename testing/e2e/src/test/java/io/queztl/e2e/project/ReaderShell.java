@@ -1,5 +1,6 @@
 package io.queztl.e2e.project;
 
+import io.queztl.e2e.docker.DockerPlugins;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -72,9 +73,8 @@ final class ReaderShell implements AutoCloseable {
         if (System.getenv("QUEZTL_MVN") instanceof String maven) {
             link(bin, maven);
         }
-        Path plugins = Files.createDirectories(home.resolve(".docker/cli-plugins"));
-        link(plugins, "target/docker-plugins/bin/docker-compose");
-        link(plugins, "target/docker-plugins/bin/docker-buildx");
+        DockerPlugins.install(folder);
+        Files.move(folder.resolve("config"), home.resolve(".docker"));
         return bin;
     }
 

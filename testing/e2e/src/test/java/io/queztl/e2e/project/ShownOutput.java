@@ -26,8 +26,7 @@ record ShownOutput(String text) {
                     new Varying("<demo>", "\\b127\\.0\\.[1-9]\\d*\\."),
                     new Varying(
                             "<duration>",
-                            "(?i)(\\b(\\d+(\\.\\d+)?|less than a|about an?) ?"
-                                    + "(ms|s|min|h|seconds?|minutes?|hours?)\\b( (?=\\d+ ?(s|min)\\b))?)+"),
+                            "(?i)\\b(\\d+m(?=\\d)|\\d+ min )?(\\d+(\\.\\d+)?|less than a|about an?) ?" + "(ms|s|min|h|seconds?|minutes?)\\b"),
                     new Varying("<size>", "\\b\\d+(\\.\\d+)? ?([kKMGT]i?B|[BKMG]|bytes)\\b"),
                     new Varying(
                             "<number>",
