@@ -1,9 +1,5 @@
 package io.queztl.cli;
 
-import io.queztl.node.DaemonClient;
-import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.Spec;
-import java.util.Objects;
 import io.queztl.api.DaemonService;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
@@ -15,15 +11,19 @@ import io.queztl.base.process.OpenJars;
 import io.queztl.base.tls.PemKeys;
 import io.queztl.base.tls.ServerCertificate;
 import io.queztl.linux.Terminal;
+import io.queztl.node.DaemonClient;
 import io.queztl.runner.ExitStatus;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.KeyStore;
+import java.util.Objects;
 import java.util.ServiceLoader;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
 
 /** {@code queztl daemon}: serves the HTTP API, and applies restart policies. */
 @Command(
@@ -161,8 +161,10 @@ public final class DaemonCommand implements Callable<Integer> {
     }
 
     private int stop() throws IOException, InterruptedException {
-        if (Objects.requireNonNull(command).commandLine().getParseResult().matchedOptions().size() > 1) {
-            throw CommandException.usage("--stop takes no other option; start the daemon with a second command.");
+        if (Objects.requireNonNull(command).commandLine().getParseResult().matchedOptions().size()
+                > 1) {
+            throw CommandException.usage(
+                    "--stop takes no other option; start the daemon with a second command.");
         }
         if (!new DaemonClient(home).stop()) {
             io.err().println("queztl: the daemon is not running.");

@@ -97,7 +97,8 @@ public final class Daemon implements DaemonService {
                     return; // two commands started a daemon at the same time
                 }
                 throw new CommandException(
-                        ErrorCode.CONFLICT, "this user's daemon is running already; end it first with 'queztl daemon --stop'.");
+                        ErrorCode.CONFLICT,
+                        "this user's daemon is running already; end it first with 'queztl daemon --stop'.");
             }
             ServiceLog log = new ServiceLog(err, options.jsonLog());
             log.install(VmStore.of(home));

@@ -1,7 +1,5 @@
 package io.queztl.node;
 
-import io.queztl.base.process.ProcessText;
-import io.queztl.linux.DescriptorSocket;
 import io.queztl.api.rpc.RpcClient;
 import io.queztl.api.rpc.RpcConnection;
 import io.queztl.base.CommandException;
@@ -10,7 +8,9 @@ import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.json.Json;
+import io.queztl.base.process.ProcessText;
 import io.queztl.base.process.QueztlProgram;
+import io.queztl.linux.DescriptorSocket;
 import io.queztl.linux.Log;
 import io.queztl.store.vm.VmStore;
 import java.io.ByteArrayOutputStream;
@@ -124,7 +124,8 @@ public final class DaemonClient {
             if (System.nanoTime() - end > 0) {
                 throw new CommandException(
                         ErrorCode.CONFLICT,
-                        "the daemon has not ended within %d s; end it with 'kill -9 %d'.".formatted(STOP_SECONDS, pid));
+                        "the daemon has not ended within %d s; end it with 'kill -9 %d'."
+                                .formatted(STOP_SECONDS, pid));
             }
             Thread.sleep(POLL_MILLIS);
         }

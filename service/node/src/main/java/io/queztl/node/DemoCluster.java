@@ -1,6 +1,5 @@
 package io.queztl.node;
 
-import org.jspecify.annotations.Nullable;
 import io.queztl.api.cluster.ClusterService;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.base.CommandException;
@@ -30,6 +29,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A cluster on this host: each {@link DemoNode} has a daemon, folders and a loopback address of its
@@ -174,7 +174,8 @@ public final class DemoCluster {
         if (!node.matches("node\\d+") || !Files.exists(folder.resolve(node))) {
             throw new CommandException(
                     ErrorCode.NOT_FOUND,
-                    "the demo has no node '%s'; 'queztl cluster status' lists them.".formatted(node));
+                    "the demo has no node '%s'; 'queztl cluster status' lists them."
+                            .formatted(node));
         }
         killProcesses(node);
     }
@@ -187,7 +188,8 @@ public final class DemoCluster {
             if (System.nanoTime() - end > 0) {
                 throw new CommandException(
                         ErrorCode.HOST_FAILURE,
-                        "process %d of the demo was killed, but has not ended; check the host's disks.".formatted(all.getFirst().pid()));
+                        "process %d of the demo was killed, but has not ended; check the host's disks."
+                                .formatted(all.getFirst().pid()));
             }
             all.forEach(ProcessHandle::destroyForcibly);
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100));
@@ -213,7 +215,8 @@ public final class DemoCluster {
                 return false;
             }
             Map<String, String> environment = ProcessText.environment(process);
-            return environment.get(DemoNode.VARIABLE) instanceof String own && (node == null || node.equals(own))
+            return environment.get(DemoNode.VARIABLE) instanceof String own
+                    && (node == null || node.equals(own))
                     && new DemoCluster(new Home(environment)).folder.equals(folder);
         } catch (CommandException e) {
             return false; // its variables name no usable folders

@@ -35,7 +35,11 @@ final class DemoCommand implements Callable<Integer> {
     @Option(names = "--down", description = "Remove the demo's nodes, with their VMs and files.")
     private boolean down;
 
-    @Option(names = "--kill", paramLabel = "NODE", description = "Kill a node's daemon and VMs, to try a failover. 'cluster demo' starts the node again.")
+    @Option(
+            names = "--kill",
+            paramLabel = "NODE",
+            description =
+                    "Kill a node's daemon and VMs, to try a failover. 'cluster demo' starts the node again.")
     private @Nullable String killed;
 
     DemoCommand(Home home, HostIo io) {

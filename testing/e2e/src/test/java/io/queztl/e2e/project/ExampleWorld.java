@@ -3,7 +3,6 @@ package io.queztl.e2e.project;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.files.CacheFolder;
-import io.queztl.base.files.DemoNode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.ShellText;
 import io.queztl.e2e.support.ExampleImages;
@@ -13,7 +12,6 @@ import io.queztl.e2e.support.SuiteGuest;
 import io.queztl.e2e.support.Tool;
 import io.queztl.guests.stock.StockGuest;
 import io.queztl.images.archive.CpioWriter;
-import io.queztl.node.DemoCluster;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

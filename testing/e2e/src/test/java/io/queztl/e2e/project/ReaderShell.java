@@ -1,6 +1,5 @@
 package io.queztl.e2e.project;
 
-import io.queztl.e2e.docker.DockerPlugins;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -8,6 +7,7 @@ import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.ProcessText;
 import io.queztl.base.process.ShellText;
+import io.queztl.e2e.docker.DockerPlugins;
 import io.queztl.e2e.support.ExampleImages;
 import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.Queztl;

@@ -26,7 +26,8 @@ record ShownOutput(String text) {
                     new Varying("<demo>", "\\b127\\.0\\.[1-9]\\d*\\."),
                     new Varying(
                             "<duration>",
-                            "(?i)\\b(\\d+m(?=\\d)|\\d+ min )?(\\d+(\\.\\d+)?|less than a|about an?) ?" + "(ms|s|min|h|seconds?|minutes?)\\b"),
+                            "(?i)\\b(\\d+m(?=\\d)|\\d+ min )?(\\d+(\\.\\d+)?|less than a|about an?) ?"
+                                    + "(ms|s|min|h|seconds?|minutes?)\\b"),
                     new Varying("<size>", "\\b\\d+(\\.\\d+)? ?([kKMGT]i?B|[BKMG]|bytes)\\b"),
                     new Varying(
                             "<number>",

@@ -28,7 +28,10 @@ import org.junit.jupiter.params.provider.MethodSource;
 class TranscriptsTest {
     private static final Path DOCS = Launcher.ROOT.resolve("docs");
     private static final String README = "../README.md";
-    private static final String IN_CI = "tutorials/.*|use/(backups|remote|failover|command-line|daemon|disk-volumes|network"+"|share|snapshots|warm-starts).md|" + README;
+    private static final String IN_CI =
+            "tutorials/.*|use/(backups|remote|failover|command-line|daemon|disk-volumes|network"
+                    + "|share|snapshots|warm-starts).md|"
+                    + README;
     private static final Duration REPEAT_LIMIT = Duration.ofMinutes(5);
 
     private static List<String> pages() throws IOException {
