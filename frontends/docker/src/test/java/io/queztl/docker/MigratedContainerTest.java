@@ -158,6 +158,11 @@ class MigratedContainerTest implements ClusterEngines {
     }
 
     @Test
+    void logsWithoutAStream_areRefusedBeforeTheContainerIsLookedFor() throws IOException {
+        assertThat(send("GET /containers/absent/logs?stdout=0")).contains("at least one stream");
+    }
+
+    @Test
     void logsAndWait_readTheOtherNode() throws IOException {
         assertThat(send("GET /containers/web/logs?stdout=1&tail=1"))
                 .contains("two\n")

@@ -80,8 +80,6 @@ public final class StreamRoutes {
 
     private void logs(HttpExchange exchange)
             throws DockerException, IOException, InterruptedException {
-        Engines.Located located = engines.get(exchange.name("id"));
-        ContainerState container = located.state();
         boolean output = exchange.flag("stdout");
         boolean errors = exchange.flag("stderr");
         if (!output && !errors) {
@@ -89,6 +87,8 @@ public final class StreamRoutes {
                     DockerException.BAD_REQUEST,
                     "Bad parameters: you must choose at least one stream");
         }
+        Engines.Located located = engines.get(exchange.name("id"));
+        ContainerState container = located.state();
         if (!container.recorded()) {
             plainLog(exchange, container);
             return;
