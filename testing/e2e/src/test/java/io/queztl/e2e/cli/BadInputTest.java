@@ -103,7 +103,7 @@ class BadInputTest {
 
     @Test
     void everyStatus_isDocumented() throws Exception {
-        String text = Files.readString(Path.of("../..", "docs", "use", "exit-codes.md"));
+        String text = Files.readString(Path.of("../../docs/reference/exit-statuses.md"));
         for (Field field : ExitStatus.class.getFields()) {
             assertThat(text).as(field.getName()).contains("| " + field.getInt(null) + " |");
         }

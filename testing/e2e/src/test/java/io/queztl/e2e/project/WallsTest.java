@@ -158,7 +158,7 @@ class WallsTest {
             delimiter = '|',
             textBlock =
                     """
-                    no code imports the command line      | io.queztl.(?!cli).* io.queztl.cli.*
+                    only its reference imports the cli    | io.queztl.(?!cli)(?!manual ).* io.queztl.cli.*
                     only the command line imports runner  | io.queztl(?!.cli)(?!.runner)[^ ]* io.queztl.runner.*
                     a runner does not import its node     | io.queztl.runner.* io.queztl.node.*
                     the command line knows no accelerator | io.queztl.cli.* io.queztl.emulator.*
