@@ -44,7 +44,10 @@ class SnapshotTest extends OwnFoldersFixture {
 
     /** Checks the chain that a VM has written, and says how long it is. */
     private int chain(String vm) throws Exception {
-        List<String> lines = done("exec", vm, "cat", "/tmp/chain").lines().toList();
+        String read = done("exec", vm, "cat", "/tmp/chain");
+        // The writer still runs, and Linux shows an append to readers page by page.
+        int complete = read.length() % 4096 == 0 ? read.lastIndexOf('\n') + 1 : read.length();
+        List<String> lines = read.substring(0, complete).lines().toList();
         MessageDigest md5 = MessageDigest.getInstance("MD5");
         String sum = "0";
         for (int i = 1; i <= lines.size(); i++) {
