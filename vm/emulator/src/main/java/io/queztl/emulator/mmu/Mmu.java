@@ -39,6 +39,10 @@ public final class Mmu {
             CR4_LA57 = 1 << 12,
             CR4_PCIDE = 1 << 17;
     private static final long EFER_LMA_NXE = 3 << 10;
+    private static final int KEY_SHIFT = 59;
+
+    /** The bits of key 0 in PKRU; machine code makes translations with that key by itself. */
+    private static final int FIRST_KEY = 3;
 
     private static final VarHandle LONGS =
             ValueLayout.JAVA_LONG.withOrder(ByteOrder.LITTLE_ENDIAN).varHandle();
@@ -98,6 +102,9 @@ public final class Mmu {
 
     /** Set when the last #GP(0) came from a non-canonical address: #SS(0) for stack accesses. */
     public boolean nonCanonical;
+
+    /** The bits of PKRU that cached translations may rely on. */
+    private int keysInUse = FIRST_KEY;
 
     /** For {@link Cpu} only. */
     public Mmu(Cpu c) {
@@ -249,6 +256,23 @@ public final class Mmu {
         NativeCpu natively = c.nativeCpu;
         if (natively != null) {
             natively.flush();
+        }
+    }
+
+    /** Returns the two bits of PKRU for a page-table entry, which a TLB may rely on from now on. */
+    public int keyRights(long entry) {
+        int shift = 2 * (int) (entry >>> KEY_SHIFT & 15);
+        keysInUse |= 3 << shift;
+        return c.pkru >>> shift & 3;
+    }
+
+    /** Sets PKRU. Linux does so twice for each signal, mostly for keys that no page has. */
+    public void setKeyRights(int pkru) {
+        int revoked = pkru & ~c.pkru;
+        c.pkru = pkru;
+        if ((revoked & keysInUse) != 0) {
+            keysInUse = FIRST_KEY;
+            flushAll();
         }
     }
 

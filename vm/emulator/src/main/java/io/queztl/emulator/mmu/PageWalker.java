@@ -265,8 +265,7 @@ final class PageWalker {
         int error = ERROR_P;
         // The error code tells of the key whatever else denies the access.
         if (userPage && access != FETCH && (c.cr4 & 1 << 22) != 0 && (c.efer & 1 << 10) != 0) {
-            int key = (int) (entry >>> 59 & 15);
-            int bits = c.pkru >>> key * 2 & 3;
+            int bits = c.mem.keyRights(entry);
             if ((bits & 1) != 0
                     || (bits & 2) != 0 && access == WRITE && (user || (c.cr0 & 1 << 16) != 0)) {
                 ok = false;

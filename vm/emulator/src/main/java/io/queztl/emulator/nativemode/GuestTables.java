@@ -24,7 +24,7 @@ final class GuestTables {
 
     private static final long RESERVED = (1L << 52) - (1L << CpuModel.PHYSICAL_BITS);
     private static final long USABLE = PRESENT | USER | ACCESSED;
-    private static final int TOP_SHIFT = 39, GIB_SHIFT = 30, DIRECTORY_SHIFT = 21, KEY_SHIFT = 59;
+    private static final int TOP_SHIFT = 39, GIB_SHIFT = 30, DIRECTORY_SHIFT = 21;
     private static final long CR4_PKE = 1 << 22;
 
     private static final RawMemory HOST = RawMemory.HOST;
@@ -137,7 +137,7 @@ final class GuestTables {
         if ((entry & (USABLE | RESERVED | GLOBAL)) != USABLE) {
             return 0;
         }
-        int key = (c.cr4 & CR4_PKE) == 0 ? 0 : c.pkru >>> 2 * (int) (entry >>> KEY_SHIFT & 15) & 3;
+        int key = (c.cr4 & CR4_PKE) == 0 ? 0 : c.mem.keyRights(entry);
         if ((key & 1) != 0) {
             return 0;
         }

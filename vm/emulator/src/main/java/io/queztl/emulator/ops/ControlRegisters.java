@@ -334,11 +334,7 @@ public final class ControlRegisters {
         if ((int) c.r[Cpu.RCX] != 0 || (int) c.r[Cpu.RDX] != 0) {
             throw c.gp(0);
         }
-        int pkru = (int) c.r[Cpu.RAX];
-        if (pkru != c.pkru) {
-            c.pkru = pkru;
-            c.mem.flushAll();
-        }
+        c.mem.setKeyRights((int) c.r[Cpu.RAX]);
     }
 
     // ---- RFLAGS.AC and IF

@@ -452,12 +452,7 @@ public final class StateSave {
                 clearHalves(c, 2);
             }
         } else if (component == XsaveLayout.PKRU) {
-            int pkru = present ? (int) c.mem.load32(at) : 0;
-            if (pkru != c.pkru) {
-                c.pkru = pkru;
-                // Protection keys are part of every cached translation's rights.
-                c.mem.flushAll();
-            }
+            c.mem.setKeyRights(present ? (int) c.mem.load32(at) : 0);
         }
     }
 }

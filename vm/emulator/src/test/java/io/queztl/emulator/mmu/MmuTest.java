@@ -167,6 +167,24 @@ final class MmuTest {
     }
 
     @Test
+    void keyRights_flushOnlyIfACachedPageLosesOne() {
+        map(VA, 0x10_0000 | P | W | U | 3L << 59);
+        c.cr4 |= 1 << 22;
+        user();
+        c.mem.store8(VA, 1);
+
+        c.mem.setKeyRights(3 << 4);
+        c.mem.setKeyRights(0);
+        assertThat(c.mem.writeTlb[Mmu.slot(VA)]).isEqualTo(VA & Mmu.PAGE);
+
+        c.mem.setKeyRights(2 << 6);
+        faults(() -> c.mem.store8(VA, 1), 0x27);
+        assertThat(c.mem.load8(VA)).isEqualTo(1);
+        c.mem.setKeyRights(1 << 6);
+        faults(() -> c.mem.load8(VA), 0x25);
+    }
+
+    @Test
     void reservedBits_fault() {
         map(VA, 0x10_0000 | P | 1L << 51);
         faults(() -> c.mem.load8(VA), 9);

@@ -64,6 +64,11 @@ final class RefillTest {
                 changeLeaf(address);
             } else if (random.nextInt(8) == 0) {
                 both.forEach(g -> g.cpu.mem.flushNonGlobal());
+            } else if (random.nextInt(8) == 0) {
+                // Not key 0, which the code and the stacks have.
+                int pkru = random.nextInt() & ~3;
+                both.forEach(g -> g.cpu.mem.setKeyRights(pkru));
+                interpreted.cpu.mem.flushAll();
             }
             int access = random.nextInt(ACCESSES.size());
             int privilege = random.nextInt(3);
