@@ -26,8 +26,8 @@ class SpinWaitTest {
             vm.code(0, 0x1000, SPIN_20000);
             long start = System.nanoTime();
             assertThat(vm.vcpus.getFirst().run()).isInstanceOf(VcpuExit.Halted.class);
-            // 50 µs for each 32 of them but the first 640.
-            assertThat(System.nanoTime() - start).isGreaterThan((20_000 - 640) / 32 * 50_000L);
+            // 50 µs for each 128 of them but the first 2,560.
+            assertThat(System.nanoTime() - start).isGreaterThan((20_000 - 2560) / 128 * 50_000L);
         }
     }
 

@@ -151,6 +151,9 @@ public final class Frame {
     /** CR2. */
     static final int FAULT_ADDRESS = 0x568;
 
+    /** See {@link #takePauses}. */
+    static final int PAUSES = 0x570;
+
     /** A byte for each value of a page number's low bits: a {@link Refill} fails unless it is 0. */
     static final int DEBUGGED_PAGES = 0x580, DEBUGGED_MARKS = 128;
 
@@ -297,6 +300,13 @@ public final class Frame {
     /** Leaves the misses of a page, and of some others, to the MMU; for all frames of the vCPU. */
     public void forbidRefill(long linear) {
         HOST.putByte(address + DEBUGGED_PAGES + (linear >>> 12 & DEBUGGED_MARKS - 1), (byte) 1);
+    }
+
+    /** Returns how often the vCPU's machine code has run PAUSE since the last call. */
+    public int takePauses() {
+        int count = HOST.getInt(address + PAUSES);
+        HOST.putInt(address + PAUSES, 0);
+        return count;
     }
 
     /** Undoes each {@link #forbidRefill}. */

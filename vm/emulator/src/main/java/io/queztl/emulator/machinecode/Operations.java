@@ -44,6 +44,7 @@ final class Operations extends Encoder {
                 switch (r.way) {
                     case AS_IT_IS -> d.word == 4 && r.zeroes ? zero(i, r) : asItIs(i, r);
                     case NOTHING -> true;
+                    case PAUSE -> system.pause(i);
                     case LEA -> integer.lea(i);
                     case ACCUMULATOR -> integer.accumulator(i, r);
                     case XCHG_ACCUMULATOR -> integer.exchange(i);

@@ -22,6 +22,7 @@ final class Rule {
         INTERPRET,
         AS_IT_IS,
         NOTHING,
+        PAUSE,
         LEA,
         ACCUMULATOR,
         XCHG_ACCUMULATOR,
@@ -319,6 +320,7 @@ final class Rule {
             case "Strings.repMovs", "Strings.repMovsByte" -> Way.COPY;
             case "Strings.stos", "Strings.stosByte" -> Way.FILL_ONE;
             case "Strings.movs", "Strings.movsByte" -> Way.COPY_ONE;
+            case "Moves.pause" -> Way.PAUSE;
             case "Moves.lea" -> Way.LEA;
             case "Moves.xchgAccumulator" -> Way.XCHG_ACCUMULATOR;
             case "Moves.cmpxchg" -> Way.CMPXCHG;

@@ -20,6 +20,9 @@ final class SystemOperations extends Encoder {
     /** A longer string instruction is interpreted, which lets interrupts in. */
     private static final int MOST_REPEATED_BYTES = 64 << 10;
 
+    /** The next PAUSE is interpreted, which may yield the host's CPU. */
+    private static final int MOST_PAUSES = 127;
+
     SystemOperations(Draft d) {
         super(d);
     }
@@ -114,6 +117,20 @@ final class SystemOperations extends Encoder {
         d.clobber();
         a.frame(0x81, 4, operation, Frame.SYSTEM_FLAGS);
         a.int32(mask);
+        return true;
+    }
+
+    /** PAUSE. Programs spin for a count of them, so only one in many may cost an exit. */
+    boolean pause(Insn i) {
+        if (i.register(0) != Cpu.RAX) {
+            return false; // an exchange
+        }
+        require(Frame.NOT_NESTED);
+        a.frame(0x83, 4, 7, Frame.PAUSES); // cmp
+        a.int8(MOST_PAUSES);
+        a.jumpIf(Assembler.ABOVE_OR_EQUAL, d.slow());
+        a.frame(0xFF, 4, 0, Frame.PAUSES); // inc
+        a.int16(0x90F3);
         return true;
     }
 

@@ -1,6 +1,7 @@
 package io.queztl.emulator.ops;
 
 import io.queztl.emulator.cpu.Cpu;
+import io.queztl.emulator.machinecode.Frame;
 import java.util.concurrent.locks.LockSupport;
 
 /**
@@ -14,34 +15,53 @@ final class SpinWait {
     /** More instructions than this between two PAUSEs are progress. */
     private static final int PROGRESS = 64;
 
-    /** PAUSEs before the first yield: a few microseconds. */
-    private static final int SPINS = 128;
+    /** PAUSEs before the first yield: some 20 µs. */
+    private static final int SPINS = 512;
 
     /** PAUSEs before the first sleep. */
-    private static final int YIELDS = SPINS + 512;
+    private static final int YIELDS = SPINS + 2048;
 
     /** PAUSEs between two yields, and two sleeps. */
-    private static final int STRIDE = 32;
+    private static final int STRIDE = 128;
 
     static final int SLEEP_MICROS = 50;
+
+    /** A yield that takes longer has cost a whole time slice, which a sleep does not. */
+    private static final long SLOW_YIELD_NANOS = 500_000;
+
+    /** How long the vCPUs then sleep in place of yielding. */
+    private static final long BUSY_NANOS = 200_000_000;
+
+    private static volatile long hostBusyUntil = System.nanoTime();
 
     private SpinWait() {}
 
     static void pause(Cpu c) {
         long now = c.instructions;
-        if (now - c.pausedAt > PROGRESS) {
+        int count = c.mem.frame() instanceof Frame frame ? frame.takePauses() + 1 : 1;
+        if (now - c.pausedAt > (long) PROGRESS * count) {
             c.pauses = 0;
         }
         c.pausedAt = now;
-        int n = ++c.pauses;
-        if (n < SPINS || n % STRIDE != 0) {
+        c.pauses += count;
+        int n = c.pauses;
+        if (n < SPINS || n % STRIDE >= count) {
             Thread.onSpinWait();
-        } else if (n < YIELDS) {
-            c.beginWait();
-            Thread.yield();
-            c.endWait();
+        } else if (n < YIELDS && System.nanoTime() - hostBusyUntil > 0) {
+            yieldCpu(c);
         } else {
             sleep(c);
+        }
+    }
+
+    private static void yieldCpu(Cpu c) {
+        c.beginWait();
+        long start = System.nanoTime();
+        Thread.yield();
+        long end = System.nanoTime();
+        c.endWait();
+        if (end - start > SLOW_YIELD_NANOS) {
+            hostBusyUntil = end + BUSY_NANOS;
         }
     }
 

@@ -87,6 +87,16 @@ final class HostShortcutsTest {
     }
 
     @Test
+    void pause_seldomLeavesMachineCode_butCountsAsSpinning() {
+        // mov ecx, 1000; 1: dec ecx; pause; jnz 1b; hlt
+        g.code(Guest.CODE, "b9e8030000ffc9f39075faf4");
+
+        assertThat(run(Guest.CODE)).isLessThan(ROUNDS / 4);
+        assertThat(c.r[Cpu.RCX]).isZero();
+        assertThat(c.pauses).isGreaterThan(ROUNDS / 2);
+    }
+
+    @Test
     void verw_followsSelectorAndDescriptor() {
         // mov ecx, 1000; 1: or eax, 1; stc; verw [rsi]; setz dl; adc ebx, edx; dec ecx; jnz 1b; hlt
         g.code(Guest.CODE, "b9e803000083c801f90f002e0f94c211d3ffc975f0f4");
