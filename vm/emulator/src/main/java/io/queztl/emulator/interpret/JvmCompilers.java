@@ -32,6 +32,9 @@ public final class JvmCompilers {
 
     private static final int PAGE_FAULT = 14;
 
+    /** On such a host, the compilers take their time from the vCPUs. */
+    private static final int FEW_CPUS = 4;
+
     /** Interpreted instructions of one vCPU from which on C2 pays for the interpreter's loop. */
     private static final long MANY = 30_000_000;
 
@@ -67,6 +70,9 @@ public final class JvmCompilers {
     public static synchronized void applyLimit() {
         if (alone) {
             HotSpot.limit(HotSpot.COUNTING);
+            if (Runtime.getRuntime().availableProcessors() <= FEW_CPUS) {
+                HotSpot.optimizeLater();
+            }
         }
     }
 
