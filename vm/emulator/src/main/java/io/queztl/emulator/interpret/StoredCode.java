@@ -54,9 +54,11 @@ public final class StoredCode {
         return collected;
     }
 
-    /** Uses an archive from now on. */
+    /** Uses an archive from now on, unless it has one. */
     public void open(Path folder, String key) throws IOException {
-        source = new Source(new RegionArchive(folder, key), collected.newDecoder());
+        if (source == null) {
+            source = new Source(new RegionArchive(folder, key), collected.newDecoder());
+        }
     }
 
     /** Stops using it. */

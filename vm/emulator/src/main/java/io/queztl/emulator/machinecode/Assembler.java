@@ -271,6 +271,12 @@ public final class Assembler {
         to(label);
     }
 
+    /** A conditional jump of two bytes, to a position that is at most 126 bytes back. */
+    void jumpBackIf(int condition, int position) {
+        int8(0x70 | condition);
+        int8(position - length - 1);
+    }
+
     private void to(int label) {
         if (jumpCount == jumps.length) {
             jumps = Arrays.copyOf(jumps, 2 * jumpCount);

@@ -73,11 +73,20 @@ final class Branches {
     /**
      * Goes to the code whose place in the table is in rcx; what follows is aligned for an entry.
      * The host's return address lands where the guest's rax is stored while no machine code runs.
+     *
+     * @param linked whether to use {@link Links}, which need only the RIP in rax
      */
-    void hostCall() {
+    void hostCall(boolean linked) {
         a.nothing(-(a.length() + HOST_CALL) & 7);
+        if (linked) {
+            a.int16(0x3E3E); // prefixes without effect, for the same length
+        }
         a.frame(LEA, 8, Assembler.RSP, 8);
-        a.throughFrame(2, RCX, Frame.JUMPS); // rsp is 8 further
+        if (linked) {
+            a.toRoutine(0xE8, d.linkRoutine());
+        } else {
+            a.throughFrame(2, RCX, Frame.JUMPS); // rsp is 8 further
+        }
     }
 
     /**
@@ -85,8 +94,9 @@ final class Branches {
      * {@link #calls} the {@link #hostCall} is still to come.
      *
      * @param back the label of the entry that a call returns to, or {@link Assembler#NONE}
+     * @param linked whether the {@link #hostCall} is certain to be linked
      */
-    boolean write(Insn i, Rule r, Part p, int back) {
+    boolean write(Insn i, Rule r, Part p, int back, boolean linked) {
         switch (r.way) {
             case SYSTEM_CALL -> {
                 return privilege.call(p.next());
@@ -118,7 +128,9 @@ final class Branches {
                 pushReturn(p, back);
                 if (calls(r, p)) {
                     a.memory(LEA, d.word, RAX, d.spare(), p.target() - p.next());
-                    find(d.exit(Draft.GO_TO | d.number));
+                    if (!linked) {
+                        find(d.exit(Draft.GO_TO | d.number));
+                    }
                 } else {
                     goTo(p.target());
                 }

@@ -252,6 +252,11 @@ final class Draft {
         a.toRoutine(0xE8, routines.time - position);
     }
 
+    /** The position of {@link Routines#link}, counted from the region's start. */
+    int linkRoutine() {
+        return routines.link - position;
+    }
+
     void writeExits() {
         for (int k = 0; k < searchCount; k += 4) {
             a.bind(searches[k]);

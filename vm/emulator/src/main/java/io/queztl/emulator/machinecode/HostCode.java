@@ -207,6 +207,7 @@ public final class HostCode {
     }
 
     private void add(HostRegion r) {
+        Links.place(r);
         if (count == regions.length) {
             regions = Arrays.copyOf(regions, 2 * count);
         }
@@ -275,8 +276,9 @@ public final class HostCode {
     /** Puts a jump where an entry begins: it is as long as the comparison there. */
     private static void redirect(long entry, long target) {
         long jump = 0xE9 | (target - entry - 5 & 0xFFFF_FFFFL) << 8;
-        long old = RawMemory.HOST.getLong(entry);
-        RawMemory.HOST.putLong(entry, old & -1L << 40 | jump);
+        int shift = (int) (entry & 7) * Byte.SIZE;
+        long kept = RawMemory.HOST.getLong(entry & -8) & ~(0xFF_FFFF_FFFFL << shift);
+        RawMemory.HOST.putLong(entry & -8, kept | jump << shift);
     }
 
     HostRegion region(int number) {

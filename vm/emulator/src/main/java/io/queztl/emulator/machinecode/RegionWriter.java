@@ -69,6 +69,9 @@ final class RegionWriter {
         /** Label of the host's call before its entry, if a call of the region returns to it. */
         int call = Assembler.NONE;
 
+        /** That call is {@link Links linked}, because a direct call returns to it. */
+        boolean linked;
+
         /** Position of another region's {@link HostRegion#call} for what follows it, or 0. */
         int elsewhere;
 
@@ -152,6 +155,7 @@ final class RegionWriter {
             Section next = at(s.part.next());
             if (next != null && calls(s) && s.elsewhere == 0) {
                 next.call = a.label();
+                next.linked |= isLinked(s);
             }
             int target = s.part.target();
             if (!calls(s) && at(target) instanceof Section jumpedTo) {
@@ -283,7 +287,7 @@ final class RegionWriter {
             Section n = at(next);
             if (calls(s)) {
                 if (n == null || n.call == Assembler.NONE) {
-                    callElsewhere(s.elsewhere);
+                    callElsewhere(s);
                     return;
                 }
                 if (n.written) {
@@ -312,6 +316,18 @@ final class RegionWriter {
         return Branches.calls(rules.of(s.insns[s.insns.length - 1]), s.part);
     }
 
+    /** Whether a part ends with a direct call of 64-bit code, by a host's call in this region. */
+    private boolean isLinked(Section s) {
+        return d.word == 8
+                && s.elsewhere == 0
+                && rules.of(s.insns[s.insns.length - 1]).way == Rule.Way.CALL;
+    }
+
+    /** Compilers align functions, or at least put no jump to them nearby. */
+    private boolean mayBeFunction(Section s) {
+        return d.word == 8 && (!s.reached || s.part.distance() % 16 == 0);
+    }
+
     /** The label of the entry that a part's call returns to, or {@link Assembler#NONE}. */
     private int returnEntry(Section s) {
         if (s.elsewhere != 0) {
@@ -321,11 +337,11 @@ final class RegionWriter {
     }
 
     /** Ends a call that returns to another region, or to code that is not translated. */
-    private void callElsewhere(int position) {
-        if (position != 0) {
-            a.toRoutine(0xE9, position);
+    private void callElsewhere(Section s) {
+        if (s.elsewhere != 0) {
+            a.toRoutine(0xE9, s.elsewhere);
         } else {
-            branches.hostCall();
+            branches.hostCall(isLinked(s));
             a.int8(0xCC); // where the CPU's wrong guess ends
         }
     }
@@ -388,7 +404,7 @@ final class RegionWriter {
             d.notesAddress = !region.x87Derived[number];
         }
         boolean done =
-                last && branches.write(i, r, s.part, returnEntry(s))
+                last && branches.write(i, r, s.part, returnEntry(s), isLinked(s))
                         || !needsShadow(s, r) && operations.write(i, r);
         if (!done) {
             d.clobber();
@@ -570,10 +586,13 @@ final class RegionWriter {
         s.hasEntry = true;
         if (s.call != Assembler.NONE) {
             a.bind(s.call);
-            branches.hostCall();
+            branches.hostCall(s.linked);
             region.returnedTo[s.number] = true;
+        } else if (mayBeFunction(s)) {
+            Links.writeGuard(a, d.linkRoutine());
+        } else {
+            a.align();
         }
-        a.align();
         a.bind(s.entry);
         region.entries[s.number] = a.length();
         region.entryDistance[s.number] = s.part.distance();

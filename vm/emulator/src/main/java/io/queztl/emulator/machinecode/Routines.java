@@ -33,6 +33,9 @@ final class Routines {
     /** Position of a {@link #search} that also fills the table of returns. */
     final int searchReturn;
 
+    /** Position of the routine that makes {@link Links}. */
+    final int link;
+
     /** Position of the routine that reads the TSC. */
     final int time;
 
@@ -89,6 +92,7 @@ final class Routines {
         a.align();
         goTo = a.length();
         writeForwarding(a);
+        int unknown = a.length();
         a.toRoutine(0xE8, leave);
         a.int32(-1);
         a.int32(Draft.GO_TO);
@@ -98,6 +102,9 @@ final class Routines {
         a.align();
         searchReturn = a.length();
         writeReturnSearch(a, a.labelAt(search));
+        a.align();
+        link = a.length();
+        Links.writeRoutine(a, search, unknown);
         a.align();
         search32 = a.length();
         writeSearch(a, true);
