@@ -30,8 +30,8 @@ public final class TimerThread implements Timers, AutoCloseable {
                 if (queue.size() > 4096) {
                     queue.removeIf(d -> d.version != d.entry.version);
                 }
-                Deadline first = queue.peek();
-                if (first != null && first.entry == this) {
+                if (deadlineNanos < wakesAt) {
+                    wakesAt = deadlineNanos;
                     changed.signal();
                 }
             } finally {
@@ -59,6 +59,9 @@ public final class TimerThread implements Timers, AutoCloseable {
     private final Thread thread;
     private boolean closed;
     private boolean busy;
+
+    /** When the thread looks at the queue unasked. Guests postpone most of their timers. */
+    private long wakesAt = Long.MAX_VALUE;
 
     /** Starts the thread. */
     public TimerThread(Clock clock) {
@@ -122,6 +125,7 @@ public final class TimerThread implements Timers, AutoCloseable {
             while (!closed) {
                 Deadline first = queue.peek();
                 if (first == null || clock.paused()) {
+                    wakesAt = Long.MAX_VALUE;
                     changed.await();
                 } else if (first.version != first.entry.version) {
                     queue.poll();
@@ -132,6 +136,7 @@ public final class TimerThread implements Timers, AutoCloseable {
                         busy = true;
                         return first.entry;
                     }
+                    wakesAt = first.nanos;
                     changed.awaitNanos(clock.hostNanos(wait));
                 }
             }
