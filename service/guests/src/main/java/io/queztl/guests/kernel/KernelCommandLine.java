@@ -27,6 +27,12 @@ public final class KernelCommandLine {
      */
     private static final String CONTAINER = "cgroup_disable=pressure cgroup.memory=nokmem,nosocket";
 
+    /**
+     * An idle vCPU polls for up to 0.2 ms while its waits are that short, and is then woken without
+     * an interrupt.
+     */
+    private static final String HALT_POLLING = " cpuidle_haltpoll.force=1";
+
     /** Hides errors too: some kernels report devices that a VM never has. Panics are shown. */
     private static final String HIDDEN = " quiet loglevel=3";
 
@@ -58,7 +64,8 @@ public final class KernelCommandLine {
 
     /** Builds the command line of the stock kernel for an image; see {@link #of}. */
     public static String ofImage(@Nullable String append, boolean verbose) {
-        return of(null, append == null ? CONTAINER : CONTAINER + " " + append, verbose);
+        String own = CONTAINER + HALT_POLLING;
+        return of(null, append == null ? own : own + " " + append, verbose);
     }
 
     /**

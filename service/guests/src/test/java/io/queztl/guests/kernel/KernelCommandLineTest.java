@@ -28,7 +28,9 @@ class KernelCommandLineTest {
         assertThat(KernelCommandLine.of(null, "nosmp", true))
                 .isEqualTo("console=ttyS0 panic=-1 cryptomgr.notests nosmp");
         assertThat(KernelCommandLine.ofImage("nosmp", true))
-                .endsWith("notests cgroup_disable=pressure cgroup.memory=nokmem,nosocket nosmp");
+                .endsWith(
+                        "notests cgroup_disable=pressure cgroup.memory=nokmem,nosocket"
+                                + " cpuidle_haltpoll.force=1 nosmp");
     }
 
     @Test
