@@ -21,7 +21,7 @@ final class OldContent {
     static final int UNIT = 1 << 16;
 
     /** Units that are found to be nothing at one look, at most. */
-    private static final int LOOK = 256;
+    private static final int LOOK = 4096;
 
     /** Pieces that wait to be written elsewhere, at most: 16 MiB. */
     private static final int MAX_KEPT = 256;
