@@ -1,5 +1,5 @@
 /*
- * Hands a command line to a process of a pool that waits for it (docs/inside/state.md#pools), and
+ * Hands a command line to a process of a pool that waits for it (docs/inside/starts.md#pools), and
  * ends as that does: nobody has to wait for a Java to start. A static program without a C library;
  * scripts/agent.sh builds it.
  *
