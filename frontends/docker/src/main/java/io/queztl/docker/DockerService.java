@@ -73,8 +73,12 @@ public final class DockerService implements Closeable {
         Forwarder forwarder = new Forwarder(engines);
         builtins = new BuiltinContainers(containers);
         routes = routes(containers, engines);
-        routes.first((exchange, path) ->
-                builtins.answer(exchange, path) || forwarder.answer(exchange, path));
+        routes.first((exchange, path) -> {
+            if (path.equals("/images/create") || path.equals("/images/load")) {
+                containers.expectFirst();
+            }
+            return builtins.answer(exchange, path) || forwarder.answer(exchange, path);
+        });
     }
 
     /** Starts listening. */

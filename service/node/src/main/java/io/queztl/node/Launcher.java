@@ -82,6 +82,14 @@ public final class Launcher {
                 : new Launcher(home, parent, new StandbyRunner(home, QueztlProgram.Standby.START));
     }
 
+    /** See {@link LocalNode#expect}. */
+    void expect(VmSpec spec) {
+        if (standby != null) {
+            LaunchRequest example = LaunchRequest.foreground(VmDefinition.of(spec), false);
+            standby.prepareFirst(LaunchJson.write(example, home));
+        }
+    }
+
     /** Starts a stored VM under its own name. */
     public String start(StoredVm vm, Consumer<String> progress)
             throws IOException, InterruptedException {

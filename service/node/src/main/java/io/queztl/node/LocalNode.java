@@ -24,6 +24,7 @@ import io.queztl.api.resource.ImageService;
 import io.queztl.api.resource.NetworkService;
 import io.queztl.api.resource.VolumeService;
 import io.queztl.api.spec.Restart;
+import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
@@ -100,6 +101,11 @@ public final class LocalNode implements Node {
     /** Returns the queue that all starts of this node pass through. */
     public StartQueue queue() {
         return queue;
+    }
+
+    /** Prepares for the first VM of an image in the background, if it has a standby runner. */
+    public void expect(VmSpec spec) {
+        launcher.expect(spec);
     }
 
     @Override

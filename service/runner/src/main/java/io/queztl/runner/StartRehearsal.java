@@ -8,6 +8,7 @@ import io.queztl.api.control.Operation;
 import io.queztl.api.control.Operations;
 import io.queztl.api.spec.ContainerSetup;
 import io.queztl.api.spec.Digest;
+import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.HealthCheckSpec;
 import io.queztl.api.spec.ImageConfig;
 import io.queztl.api.spec.Restart;
@@ -23,6 +24,7 @@ import io.queztl.linux.DurableFiles;
 import io.queztl.linux.Log;
 import io.queztl.runner.boot.DeferredEntrypoint;
 import io.queztl.runner.boot.ImageGuest;
+import io.queztl.runner.start.BootAhead;
 import io.queztl.runner.start.EntrypointBoot;
 import io.queztl.runner.start.EntrypointCache;
 import io.queztl.store.pool.PoolKey;
@@ -44,7 +46,7 @@ import java.util.OptionalInt;
 
 /**
  * Does the host's part of a container's start in a scratch folder, so that the JVM has loaded and
- * linked that code. The guest does not run, since this process keeps its privileges.
+ * linked that code. No program of an image runs, since this process keeps its privileges.
  */
 final class StartRehearsal {
     private StartRehearsal() {}
@@ -53,10 +55,18 @@ final class StartRehearsal {
      * Rehearses a launch request as far as that is still possible.
      *
      * @param restores whether to build its machine, too
+     * @return whether it has booted a bare guest, for a request whose image is still to come
      */
-    static void run(Home home, byte[] request, boolean restores) {
+    static boolean run(Home home, byte[] request, boolean restores) {
         try {
             VmDefinition vm = LaunchJson.readRequest(request, home).vm();
+            if (restores
+                    && vm.spec().guest() instanceof Guest.Image image
+                    && image.image().equals(PoolKey.EXPECTED_IMAGE)
+                    && BootAhead.isDue(home, vm.spec())) {
+                BootAhead.cacheBare(home, vm.spec());
+                return true;
+            }
             Path scratch = WorkFolder.make(CacheFolder.of(home).folder("runs"), "run-");
             try (DurableFiles.Draft _ = DurableFiles.draft(scratch)) {
                 run(home, vm, scratch, restores);
@@ -65,7 +75,10 @@ final class StartRehearsal {
             }
         } catch (IOException | RuntimeException e) {
             Log.debug(StartRehearsal.class, "the rehearsal of a start", e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
         }
+        return false;
     }
 
     /** Runs or loads the code of a container's start without one, for the AOT cache. */

@@ -41,6 +41,8 @@ import io.queztl.vmm.builder.VirtualMachine;
 import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
 import java.util.Objects;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -50,6 +52,8 @@ import org.jspecify.annotations.Nullable;
  * through its control socket.
  */
 public final class VmRunner {
+    private static final long BOOT_POLL_NANOS = 20_000_000;
+
     private final Home home;
     private final VmSpec requested;
     private final HostIo streams;
@@ -60,6 +64,7 @@ public final class VmRunner {
     private @Nullable IncomingMigration incoming;
     private @Nullable MemoryPromise standbyMemory;
     private boolean rehearsal;
+    private @Nullable BooleanSupplier abandonsBoot;
 
     /**
      * Creates a runner for a VM that is deleted when it exits.
@@ -110,6 +115,21 @@ public final class VmRunner {
     public VmRunner rehearsal() {
         rehearsal = true;
         return this;
+    }
+
+    /** Like {@link #rehearsal()}; a guest that still boots is stopped once the later VM is due. */
+    VmRunner rehearsal(BooleanSupplier laterVmIsDue) {
+        abandonsBoot = laterVmIsDue;
+        return rehearsal();
+    }
+
+    private static void stopBootWhen(BooleanSupplier due, BuiltVm built) {
+        while (!built.vm().ended() && !built.status().isListening()) {
+            if (due.getAsBoolean()) {
+                built.vm().stop();
+            }
+            LockSupport.parkNanos(BOOT_POLL_NANOS);
+        }
     }
 
     /** Starts the slow initialization that a process's first VM needs, in the background. */
@@ -196,6 +216,12 @@ public final class VmRunner {
             vm.peripherals().onRefused(line -> io.err().println("queztl: " + line + "."));
             if (incoming == null) {
                 PortReports.printChosen(built.config(), vm, io.err());
+            }
+            if (abandonsBoot instanceof BooleanSupplier due) {
+                Thread.ofPlatform()
+                        .daemon()
+                        .name("queztl-rehearsal")
+                        .start(() -> stopBootWhen(due, built));
             }
             GuestRun guest =
                     new GuestRun(context, built, socket, memory, volumes, listener, incoming);

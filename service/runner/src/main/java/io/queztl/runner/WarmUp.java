@@ -10,12 +10,16 @@ import io.queztl.guests.stock.StockGuest;
 import io.queztl.linux.Log;
 import io.queztl.runner.cpu.AcceleratorPolicy;
 import io.queztl.runner.cpu.HostKvm;
+import io.queztl.runner.start.BootAhead;
 import io.queztl.store.pool.PoolKey;
 import io.queztl.vmm.config.VmException;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 
 /**
  * Runs the code of devices and the software CPU before a guest starts or arrives, so that the JVM
@@ -27,38 +31,78 @@ final class WarmUp {
 
     private static final Duration BRIEF = Duration.ofMillis(500);
 
+    /** A boot for the sake of later warm-ups must not slow a new installation's first jobs. */
+    private static final Duration BEFORE_BOOT = Duration.ofSeconds(45);
+
+    private static final Duration POLL = Duration.ofMillis(20);
+
     private static int rehearsed;
 
     private WarmUp() {}
 
     /** Warms up a standby runner, until that is done or its launch request has arrived. */
-    static void untilInput(Home home, InputStream request) throws IOException {
-        while (request.available() == 0 && rehearse(home, AcceleratorChoice.AUTO)) {
+    static void untilInput(Home home, InputStream request) {
+        while (rehearse(home, AcceleratorChoice.AUTO, () -> hasArrived(request))) {
             rehearsed++;
+        }
+    }
+
+    private static boolean hasArrived(InputStream request) {
+        try {
+            return request.available() != 0;
+        } catch (IOException e) {
+            return true; // Reading it reports the error.
         }
     }
 
     /** Like {@link #untilInput}, after a line with an earlier request, whose start is rehearsed. */
     static void forStart(Home home, InputStream in) throws IOException {
+        Optional<ProcessHandle> sender = ProcessHandle.current().parent();
         ByteArrayOutputStream example = new ByteArrayOutputStream();
         for (int next; (next = in.read()) >= 0 && next != '\n'; ) {
             example.write(next);
         }
-        if (in.available() == 0) {
-            StartRehearsal.run(
-                    home, example.toByteArray(), !mayUseKvm(home, AcceleratorChoice.AUTO));
+        boolean software = !mayUseKvm(home, AcceleratorChoice.AUTO);
+        boolean booted =
+                !hasArrived(in) && StartRehearsal.run(home, example.toByteArray(), software);
+        if (software && !booted && (!needsBoot(home) || staysUnused(in, sender))) {
+            untilInput(home, in);
         }
-        untilInput(home, in);
         if (in.available() == 0) {
             // Otherwise the first collection would fall into the start.
             System.gc();
         }
     }
 
+    private static boolean needsBoot(Home home) {
+        try {
+            return BootAhead.isDue(home, stockGuest());
+        } catch (IOException | CommandException | VmException e) {
+            Log.debug(WarmUp.class, "the search for the stock guest", e);
+            return true;
+        }
+    }
+
+    private static VmSpec stockGuest() {
+        return PoolKey.anyVm().restoredUnder(AcceleratorChoice.SOFTWARE);
+    }
+
+    /** Waits for {@link #BEFORE_BOOT}; false as soon as the request arrives or its sender exits. */
+    private static boolean staysUnused(InputStream request, Optional<ProcessHandle> sender) {
+        long end = System.nanoTime() + BEFORE_BOOT.toNanos();
+        while (System.nanoTime() - end < 0) {
+            if (hasArrived(request) || !sender.map(ProcessHandle::isAlive).orElse(false)) {
+                return false;
+            }
+            LockSupport.parkNanos(POLL.toNanos());
+        }
+        return true;
+    }
+
     /** Warms up a runner whose source is waiting. */
     static void briefly(Home home, VmSpec vm) {
         long end = System.nanoTime() + BRIEF.toNanos();
-        while (System.nanoTime() - end < 0 && rehearse(home, vm.accelerator())) {
+        while (System.nanoTime() - end < 0 && rehearse(home, vm.accelerator(), () -> false)) {
             rehearsed++;
         }
     }
@@ -70,20 +114,18 @@ final class WarmUp {
     }
 
     /** Runs the stock guest once, unless that is of no use or needs a download. */
-    private static boolean rehearse(Home home, AcceleratorChoice accelerator) {
+    private static boolean rehearse(
+            Home home, AcceleratorChoice accelerator, BooleanSupplier over) {
         CacheFolder cache = CacheFolder.of(home);
         if (rehearsed == REHEARSALS
+                || over.getAsBoolean()
                 || mayUseKvm(home, accelerator)
                 || StockGuest.identity(cache, StockGuest.Flavour.CLOUD) == null) {
             return false;
         }
         try {
-            new VmRunner(
-                            home,
-                            PoolKey.anyVm().restoredUnder(AcceleratorChoice.SOFTWARE),
-                            HostIo.NONE,
-                            RunListener.NONE)
-                    .rehearsal()
+            new VmRunner(home, stockGuest(), HostIo.NONE, RunListener.NONE)
+                    .rehearsal(over)
                     .run(ending -> ExitStatus.OK);
             return true;
         } catch (IOException | CommandException | VmException e) {

@@ -29,6 +29,7 @@ import io.queztl.linux.Terminal;
 import io.queztl.node.LocalNode;
 import io.queztl.node.UnreadableVms;
 import io.queztl.store.pool.Pool;
+import io.queztl.store.pool.PoolKey;
 import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
@@ -333,6 +334,23 @@ public final class Containers implements ImageUse {
             }
         }
         return get(vm.id());
+    }
+
+    /** Has the guest of a container without limits boot while the first image arrives. */
+    public void expectFirst() {
+        ContainerResources unlimited = new ContainerResources(new JsonObject(Map.of()));
+        VmSpec fixed =
+                PoolKey.vm(
+                        PoolKey.EXPECTED_IMAGE,
+                        unlimited.cpus(),
+                        unlimited.memory(),
+                        List.of(),
+                        Map.of());
+        try {
+            node.expect(unlimited.elastic(fixed, DefaultSize.of(node.home()), 0));
+        } catch (DockerException | CommandException e) {
+            Log.debug(Containers.class, "the size of containers", e); // Creating one reports it.
+        }
     }
 
     /** A container that fits one of the user's pools gets that pool's fixed size. */

@@ -89,6 +89,14 @@ public final class StandbyRunner implements AutoCloseable {
         }
     }
 
+    /** Calls {@link #prepare} with an example, unless there has been one. */
+    public synchronized void prepareFirst(byte[] request) {
+        if (example.length == 0) {
+            example = request;
+            prepare();
+        }
+    }
+
     private void awaitIdleCpu() {
         try {
             IdleCpu.await(BUSY_LIMIT);

@@ -174,6 +174,12 @@ public final class BootFiles implements AutoCloseable {
         return image((Guest.Image) spec.guest(), true, mounts);
     }
 
+    /** Returns the machine of an image's bare guest, without reading the image. */
+    public VmConfig configWithoutImage() throws IOException {
+        configWithoutFiles();
+        return imageGuest().prepareBare(stockKernel(((Guest.Image) spec.guest()).linux()));
+    }
+
     /** Prepares the disk of an image's guest that was saved at its entrypoint. */
     public VmConfig configAtEntrypoint(SavedMachine saved) throws IOException {
         return complete(imageGuest().restored(configWithoutFiles(), saved), null);

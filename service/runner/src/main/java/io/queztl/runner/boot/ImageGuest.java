@@ -127,13 +127,6 @@ public final class ImageGuest {
         }
         Account account = account(pulled, disk);
         Path initrd = files.folder().resolve("initrd");
-        List<List<String>> modules =
-                new ArrayList<>(
-                        devices.prebooted()
-                                ? devices.bareModules(guest, stdio.io().err())
-                                : devices.modules(guest, stdio.io().err()));
-        modules.add(StockModules.DISK);
-        modules.add(StockModules.ENTROPY);
         boolean carried = devices.piped() && spec.tty();
         Terminal.Size terminal = stdio.io().size();
         Terminal.Size size =
@@ -156,17 +149,33 @@ public final class ImageGuest {
                         size,
                         image.linux().verbose());
         RootInitramfs.write(
-                initrd,
-                guest,
-                GuestDevices.withHotplugDrivers(modules, spec, guest),
-                privileged,
-                devices.prebooted() ? null : own);
+                initrd, guest, drivers(guest), privileged, devices.prebooted() ? null : own);
         devices.addGpuDriver(home, initrd);
         settings = devices.prebooted() ? own : null;
         return config.withKernel(guest.bootFile())
                 .withInitrd(initrd)
                 .withCommandLine(withHostName(config.commandLine()))
                 .withDevices(devices(disk, config.devices(), pulled.config(), account));
+    }
+
+    private List<List<String>> drivers(StockGuest guest) throws IOException {
+        List<List<String>> modules =
+                new ArrayList<>(
+                        devices.prebooted()
+                                ? devices.bareModules(guest, stdio.io().err())
+                                : devices.modules(guest, stdio.io().err()));
+        modules.add(StockModules.DISK);
+        modules.add(StockModules.ENTROPY);
+        return GuestDevices.withHotplugDrivers(modules, spec, guest);
+    }
+
+    /** Like {@link #prepare}, for a bare guest that never sees a disk, and so needs no image. */
+    VmConfig prepareBare(VmConfig config) throws IOException {
+        StockGuest guest = GuestKernel.obtain(home, image.linux(), devices.flavour(), progress);
+        Path initrd = files.folder().resolve("initrd");
+        boolean privileged = ProcessSettings.of(image).privileged();
+        RootInitramfs.write(initrd, guest, drivers(guest), privileged, null);
+        return config.withKernel(guest.bootFile()).withInitrd(initrd);
     }
 
     /** Adds the root disk to a VM that was saved at its entrypoint; it needs no other files. */

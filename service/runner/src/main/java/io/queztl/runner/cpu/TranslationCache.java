@@ -93,6 +93,21 @@ public final class TranslationCache implements AutoCloseable {
         }
     }
 
+    /** Like {@link #load}, which may follow, but nothing is added to the cache. */
+    public void loadReadOnly() {
+        if (code == null) {
+            return;
+        }
+        try {
+            String key = TranslationWriter.key(code.start());
+            if (store.find(key) instanceof Path folder) {
+                code.open(folder, key);
+            }
+        } catch (IOException | CommandException e) {
+            Log.debug(TranslationCache.class, "the loading of translations", e);
+        }
+    }
+
     /** Adds the new translations in the background. */
     public void keep() {
         due.release();

@@ -247,6 +247,11 @@ public final class BootCache {
         return GuestKernel.identity(home, linux, devices.flavour());
     }
 
+    /** Whether the guest's files are fetched, and the entry has yet to be written. */
+    boolean isMissing() throws IOException {
+        return key() instanceof String key && store.find(key) == null;
+    }
+
     /** Looks up the entry and starts to verify it in the background; null if there is none. */
     @Nullable SavedMachine find() {
         try {

@@ -16,6 +16,7 @@ import io.queztl.runner.console.StdioMode;
 import io.queztl.runner.cpu.AcceleratorPolicy;
 import io.queztl.runner.cpu.IdleMemory;
 import io.queztl.runner.cpu.SelectedAccelerator;
+import io.queztl.runner.cpu.TranslationCache;
 import io.queztl.store.pool.PoolKey;
 import io.queztl.vmm.builder.VirtualMachine;
 import io.queztl.vmm.config.VmConfig;
@@ -105,6 +106,10 @@ public final class EntrypointBoot {
         VirtualMachine vm = built.vm();
         GuestAgent agent = Objects.requireNonNull(built.agent());
         PrebootedGuest guest = Objects.requireNonNull(PrebootedGuest.of(built, spec, stdio, true));
+        if (warmUps == 0) {
+            // A pool's VM would hold the loaded code while it waits.
+            new TranslationCache(home, accelerator).loadReadOnly();
+        }
         Privileges.drop();
         vm.start();
         if (KvmTrial.applies(built, spec)) {

@@ -29,6 +29,9 @@ public final class PoolKey {
     /** In characters, of which each may take three bytes. */
     private static final int LONGEST = 40_000;
 
+    /** In a standby runner's example: the image is not there yet. */
+    public static final String EXPECTED_IMAGE = "localhost/queztl-expected";
+
     private PoolKey() {}
 
     /**

@@ -17,8 +17,13 @@ class StandbyRunnerTest extends DockerFixture {
 
     @Test
     void nextContainer_runsInTheWaitingProcess_whoseSuccessorEndsWithTheDaemon() throws Exception {
+        // After a pull, this container already runs in a standby process.
+        List<ProcessHandle> earlier = daemon.children().toList();
         done("run", "--rm", image, "sh", "-c", ":");
-        ProcessHandle first = awaitStandby(List.of());
+        ProcessHandle first = awaitStandby(earlier);
+        await(
+                "the exit of the first runner",
+                () -> earlier.stream().noneMatch(StandbyRunnerTest::isStandby));
 
         done("run", "-d", "--name=next", image, "sh", "-c", "echo out; echo err >&2; sleep 999");
         assertThat(done("inspect", "-f", "{{.State.Pid}}", "next")).isEqualTo(first.pid() + "\n");
@@ -50,7 +55,7 @@ class StandbyRunnerTest extends DockerFixture {
         return waiting.call().orElseThrow();
     }
 
-    private static void await(String what, Callable<Boolean> condition) throws Exception {
+    static void await(String what, Callable<Boolean> condition) throws Exception {
         long end = System.nanoTime() + Duration.ofMinutes(2).toNanos();
         while (!condition.call()) {
             assertThat(end - System.nanoTime()).as("waiting for %s", what).isPositive();

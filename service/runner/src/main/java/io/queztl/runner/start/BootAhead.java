@@ -1,0 +1,70 @@
+package io.queztl.runner.start;
+
+import io.queztl.api.spec.VmSpec;
+import io.queztl.base.files.Home;
+import io.queztl.base.process.HostIo;
+import io.queztl.runner.console.StdioMode;
+import io.queztl.runner.cpu.AcceleratorPolicy;
+import io.queztl.runner.cpu.SelectedAccelerator;
+import io.queztl.vmm.builder.VirtualMachine;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+
+/**
+ * Fills the {@link BootCache} before a VM needs it, as while an image is pulled. Only the kernel
+ * and Queztl's initramfs run, so the process keeps its privileges.
+ */
+public final class BootAhead {
+    private static final Duration LIMIT = Duration.ofMinutes(1);
+    private static final Duration POLL = Duration.ofMillis(10);
+
+    private BootAhead() {}
+
+    /** Whether a VM's guest has yet to be cached, and can be without a download. */
+    public static boolean isDue(Home home, VmSpec spec) throws IOException {
+        return BootCache.of(home, spec, accelerator(home, spec).cpuKey()) instanceof BootCache cache
+                && cache.isMissing();
+    }
+
+    /** Boots and caches the bare guest of an image's VM. The image need not exist. */
+    public static void cacheBare(Home home, VmSpec spec) throws IOException, InterruptedException {
+        StdioMode stdio = StdioMode.of(spec, HostIo.NONE, false);
+        SelectedAccelerator accelerator = accelerator(home, spec);
+        NetworkAccess networks = new NetworkAccess(home, null, List::of, false);
+        try (VmFactory factory =
+                new VmFactory(home, spec, stdio, null, _ -> {}, accelerator, networks)) {
+            BootCache cache = factory.bootCache();
+            if (cache == null || cache.find() != null) {
+                return;
+            }
+            BuiltVm built = factory.boot(factory.files().configWithoutImage(), cache);
+            try (VirtualMachine vm = built.vm()) {
+                Objects.requireNonNull(built.agent()).expectEarly();
+                vm.start();
+                vm.prepareSaving();
+                if (awaitCacheable(built)) {
+                    cache.save(vm, () -> {});
+                }
+            }
+        }
+    }
+
+    private static boolean awaitCacheable(BuiltVm built) throws InterruptedException {
+        long end = System.nanoTime() + LIMIT.toNanos();
+        while (!built.status().isWaiting()) {
+            if (built.vm().ended() || System.nanoTime() - end > 0) {
+                return false;
+            }
+            Thread.sleep(POLL);
+        }
+        built.vm().flush();
+        return !built.console().isUsed();
+    }
+
+    private static SelectedAccelerator accelerator(Home home, VmSpec spec) {
+        return SelectedAccelerator.of(
+                home, spec, AcceleratorPolicy.History.NONE, HostIo.NONE.err(), _ -> {});
+    }
+}

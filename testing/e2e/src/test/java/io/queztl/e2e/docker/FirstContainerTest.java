@@ -1,0 +1,51 @@
+package io.queztl.e2e.docker;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.e2e.support.OwnFoldersFixture;
+import io.queztl.e2e.support.SharedCache;
+import io.queztl.e2e.support.SharedImage;
+import io.queztl.e2e.support.Tool;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** An engine with an empty cache boots the guest of its first container during the pull. */
+@Timeout(900)
+class FirstContainerTest extends OwnFoldersFixture {
+    @Test
+    void pull_cachesTheGuest_thatContainersWithAnyMountsUse() throws Exception {
+        own.done("run", "--exec", "true"); // fetches the kernel
+        Path cache = folder.resolve("cache");
+        SharedCache.folder("debian", cache);
+        ProcessBuilder engine = own.builder("docker");
+        engine.environment().put("XDG_CACHE_HOME", cache.toString());
+        String host = Tool.result(engine).out().strip();
+        assertThat(host).startsWith("unix://" + folder);
+        String image = SharedImage.name();
+
+        Tool.run(DockerFixture.client(host, folder, "pull", "-q", image));
+        StandbyRunnerTest.await("a cached guest", () -> bareGuests(cache).size() == 1);
+        List<String> booted = bareGuests(cache);
+
+        String script =
+                "echo kept >/data/f; cat /data/f /sys/devices/system/cpu/cpuidle/current_driver";
+        assertThat(
+                        Tool.run(
+                                DockerFixture.client(
+                                        host, folder, "run", "--rm", "-v", "/data", image, "sh",
+                                        "-c", script)))
+                .isEqualToIgnoringWhitespace("kept haltpoll");
+        assertThat(bareGuests(cache))
+                .as("neither replaced nor joined by another")
+                .isEqualTo(booted);
+    }
+
+    /** Returns the name and time of each cached guest that has seen no device. */
+    private static List<String> bareGuests(Path cache) throws Exception {
+        String list =
+                "grep -ls '^Image with .any devices' \"$0\"/queztl/warm/[0-9a-f]*/made-of | xargs -r stat -c '%n %i %w'";
+        return Tool.run("sh", "-c", list, cache.toString()).lines().toList();
+    }
+}
