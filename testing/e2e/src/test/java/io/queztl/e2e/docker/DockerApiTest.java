@@ -136,6 +136,18 @@ class DockerApiTest extends DockerFixture {
         assertThat(python(script).out()).isEqualTo("b'hi\\n'\n");
     }
 
+    /** Podman drops it, and so is no oracle for this. */
+    @Test
+    void commit_keepsTheStopSignal() throws Exception {
+        done("create", "--name", "base", "--stop-signal", "SIGQUIT", image, "true");
+        String committed = done("commit", "base").strip();
+        done("create", "--name", "copy", committed);
+
+        assertThat(inspect("copy", "{{.Config.StopSignal}}")).isEqualTo("SIGQUIT");
+        done("rm", "base", "copy");
+        done("rmi", committed);
+    }
+
     @Test
     void anonymousVolumes_liveAsInDocker() throws Exception {
         done("create", "--name", "base", image, "true");

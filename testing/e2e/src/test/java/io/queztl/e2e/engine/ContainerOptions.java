@@ -40,6 +40,9 @@ final class ContainerOptions {
                 "Labels",
                 Map.of("kind", server ? "server" : "job", "group", "g" + random.nextInt(2)));
         config.put("HostConfig", host);
+        if (!names.base().equals(config.get("Image"))) {
+            config.put("StopSignal", "SIGTERM"); // see differences.txt
+        }
         chooseProcess();
         chooseLimits();
         chooseMounts();
