@@ -27,18 +27,18 @@ class AlertRulesTest {
 
     @Test
     void rules_nameMetricsOfTheDaemon() throws Exception {
-        String sources =
+        String generated =
                 Tool.run(
                         "grep",
-                        "-rho",
-                        "\"queztl_[a-z_]*\"",
-                        Launcher.ROOT.resolve("frontends/daemon/src/main/java").toString());
+                        "-o",
+                        "^| `queztl_[a-z_]*`",
+                        Launcher.ROOT.resolve("docs/reference/metrics.md").toString());
         assertThat(
                         Pattern.compile("queztl_\\w+")
                                 .matcher(Files.readString(FOLDER.resolve("alerts.yaml")))
                                 .results()
-                                .map(name -> '"' + name.group() + '"'))
+                                .map(name -> "| `" + name.group() + "`"))
                 .isNotEmpty()
-                .isSubsetOf(sources.lines().toList());
+                .isSubsetOf(generated.lines().toList());
     }
 }
