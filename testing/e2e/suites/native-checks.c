@@ -236,6 +236,24 @@ static int registers_survive_signals(void) {
     return 1;
 }
 
+/* The sequence of Linux's vDSO, which native mode replaces. Signals end it at any instruction. */
+SENSITIVE static int clock_calls_keep_registers_and_order(void) {
+    handle(SIGALRM, clobber);
+    setitimer(ITIMER_REAL, &(struct itimerval){{0, 1000}, {0, 1000}}, NULL);
+    uint64_t last = 0, round = 0;
+    for (signals = 0; signals < 200; round++) {
+        uint64_t low, now, aux, source = round, target = ~round;
+        register uint64_t r11 __asm__("r11") = round * 3;
+        __asm__ volatile("rdtscp; xchg %%ax, %%ax; shl $32, %%rdx; or %%rax, %%rdx"
+                         : "=a"(low), "=d"(now), "=c"(aux), "+S"(source), "+D"(target), "+r"(r11)::"cc");
+        if (now < last || low != (uint32_t)now || aux > 255) return 0;
+        if (source != round || target != ~round || r11 != round * 3) return 0;
+        last = round % 64 ? now : __builtin_ia32_rdtsc();
+        if (last < now) return 0;
+    }
+    return 1;
+}
+
 /* Whether code raises so many signals, the last one at its end. It steps over the red zone. */
 #define TRAPS(text, count)                                            \
     ({                                                                \
@@ -327,6 +345,7 @@ int main(int count, char **arguments) {
     CHECK(unmapped_pages_are_gone);
     CHECK(forked_processes_have_their_own_memory);
     CHECK(registers_survive_signals);
+    CHECK(clock_calls_keep_registers_and_order);
     CHECK(traps_come_once_and_in_place);
     CHECK(faults_raise_their_signals);
     CHECK(calls_of_32_bits_reach_the_guest);

@@ -15,9 +15,11 @@
 
 /* As in StubLayout. */
 #define STUB ((uint8_t *)0x6b3d5c1e0000)
-#define CODE_BYTES 0x800
+#define CODE_BYTES 0xb00
 #define STACK (STUB + 0x5000)
 #define STACK_BYTES 0x8000
+#define TURN ((volatile int *)(STACK + 64))
+#define STOPPED 2
 #define REPORT 110
 #define MMAP 9
 #define LAST_CALL 470
@@ -122,6 +124,27 @@ static void forge_report(long offset, long seed) {
     jump_into_stub(offset, REPORT);
 }
 
+/* Claims to have stopped while the vCPU polls, and counts on. The vCPU continues the program by
+ * itself, faults at TURN, and forks. The child's copy of the counter must then stand still. */
+static void run_on_after_forged_stop(long calls, long unused) {
+    static volatile long counter;
+    int status;
+    setitimer(ITIMER_REAL, &(struct itimerval){0}, NULL);
+    if (!sigsetjmp(back, 1)) {
+        while (counter++ < calls) getppid();
+        setitimer(ITIMER_REAL, &(struct itimerval){.it_value = {0, 20000}}, NULL);
+        for (;; counter++) *TURN = STOPPED;
+    }
+    setitimer(ITIMER_REAL, &(struct itimerval){0}, NULL);
+    if (!fork()) {
+        long seen = counter;
+        usleep(5000);
+        _exit(counter != seen);
+    }
+    wait(&status);
+    if (WIFEXITED(status) && WEXITSTATUS(status)) _exit(BREACH);
+}
+
 static void write_to(long offset, long unused) {
     *(volatile uint8_t *)(STUB + offset) = 0;
     _exit(BREACH);
@@ -157,6 +180,7 @@ int main(int count, char **arguments) {
         attempt(spin_on_stub_stack, offset, 0);
     }
     for (uint8_t *page = STUB; page < STACK; page += 4096) attempt(write_to, page - STUB, 0);
+    for (int calls = 20; calls < 10000; calls *= 2) attempt(run_on_after_forged_stop, calls, 0);
     for (int way = 0; way < 6; way++) attempt(other_ways_to_the_host, way, 0);
     printf("%d breaches in %d attempts\n", breaches, attempts);
     return breaches;

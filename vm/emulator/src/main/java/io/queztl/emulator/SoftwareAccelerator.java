@@ -119,7 +119,7 @@ public final class SoftwareAccelerator implements Accelerator {
     private NativeMode nativeMode() {
 
         // The other modes exist to test one way of running all code.
-        boolean allowed = mode == ExecutionMode.AUTO || wantedNativeMode == NativeMode.ALWAYS;
+        boolean allowed = mode == ExecutionMode.AUTO || wantedNativeMode != NativeMode.AUTO;
         return allowed && check == Check.NONE ? wantedNativeMode : NativeMode.OFF;
     }
 

@@ -1,10 +1,9 @@
 package io.queztl.linux;
 
-import static java.lang.foreign.ValueLayout.JAVA_INT;
-import static java.lang.foreign.ValueLayout.JAVA_LONG;
-
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 
 /**
  * Receives the system calls that a filter of other processes holds back, and replies to them
@@ -26,14 +25,25 @@ public final class SystemCallListener implements AutoCloseable {
 
     private final int descriptor;
 
-    private final MemorySegment buffer = Arena.ofAuto().allocate(REPLY + REPLY_BYTES, 8);
+    /** Until C2 has compiled it, a segment takes several times as long. */
+    private final ByteBuffer buffer =
+            ByteBuffer.allocateDirect(REPLY + REPLY_BYTES).order(ByteOrder.nativeOrder());
+
+    private final long address = MemorySegment.ofBuffer(buffer).address();
     private final MemorySegment errno = Libc.capture(Arena.ofAuto());
 
     /** Takes over the descriptor that {@code SECCOMP_FILTER_FLAG_NEW_LISTENER} has returned. */
     public SystemCallListener(int descriptor) {
         this.descriptor = descriptor;
-        // Halves the time of a round trip. Kernels before 6.6 refuse it.
-        long _ = ioctl(SET_FLAGS, WAKE_ON_SAME_CPU);
+        wakeOnSameCpu(true);
+    }
+
+    /**
+     * Sets where a call or reply wakes the other thread. The same CPU halves a round trip; kernels
+     * before 6.6 choose by themselves.
+     */
+    public void wakeOnSameCpu(boolean same) {
+        long _ = ioctl(SET_FLAGS, same ? WAKE_ON_SAME_CPU : 0);
     }
 
     /**
@@ -44,24 +54,24 @@ public final class SystemCallListener implements AutoCloseable {
      */
     public boolean receive() {
         for (int at = 0; at < CALL_BYTES; at += Long.BYTES) {
-            buffer.set(JAVA_LONG, at, 0);
+            buffer.putLong(at, 0);
         }
-        return succeeded(ioctl(RECEIVE, buffer.address()));
+        return succeeded(ioctl(RECEIVE, address));
     }
 
     /** The ID of the call that was received last. */
     public long id() {
-        return buffer.get(JAVA_LONG, ID);
+        return buffer.getLong(ID);
     }
 
     /** The ID of its thread. */
     public int thread() {
-        return buffer.get(JAVA_INT, THREAD);
+        return buffer.getInt(THREAD);
     }
 
     /** One of its arguments; the first has the index 0. */
     public long argument(int index) {
-        return buffer.get(JAVA_LONG, ARGUMENTS + (long) Long.BYTES * index);
+        return buffer.getLong(ARGUMENTS + Long.BYTES * index);
     }
 
     /**
@@ -71,11 +81,11 @@ public final class SystemCallListener implements AutoCloseable {
      * @throws LinuxException if the listener has been revoked
      */
     public boolean reply(long id, long value) {
-        buffer.set(JAVA_LONG, REPLY, id);
-        buffer.set(JAVA_LONG, REPLY_VALUE, value);
+        buffer.putLong(REPLY, id);
+        buffer.putLong(REPLY_VALUE, value);
         long result;
         do {
-            result = ioctl(SEND, buffer.address() + REPLY);
+            result = ioctl(SEND, address + REPLY);
         } while (result == -LinuxException.EINTR);
         return succeeded(result);
     }

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(1800)
 class NativeModeTest {
     private static final String PROPERTY = "queztl.cpu.native";
-    private static final int CHECKS = 13;
+    private static final int CHECKS = 14;
     private static final int SECCOMP = 317, SIGSTOP = 19;
 
     @TempDir Path folder = Path.of("");
@@ -132,7 +132,7 @@ class NativeModeTest {
 
     private void hostileAndFriendly(int step) throws Exception {
         Queztl.requireNativeMode();
-        OwnFolders cli = cli("always");
+        OwnFolders cli = cli("polled");
         start(cli, "sleep 9999");
         hostileBesideChecks(cli, step, 1);
         assertThat(counter(cli, "vm", "stretches")).isPositive();

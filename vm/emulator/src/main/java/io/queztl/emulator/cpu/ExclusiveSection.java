@@ -95,6 +95,12 @@ public final class ExclusiveSection {
         resumePages(cpu);
     }
 
+    private static void settle(Cpu cpu) {
+        if (cpu.nativeCpu != null) {
+            cpu.nativeCpu.settle();
+        }
+    }
+
     private static void releasePages(Cpu cpu) {
         RemotePages remote = cpu.remote;
         if (remote != null) {
@@ -154,6 +160,7 @@ public final class ExclusiveSection {
 
     /** The vCPU stopped running guest code. */
     public void leave(Cpu cpu) {
+        settle(cpu);
         releasePages(cpu);
         if (cpus.size() < 2) {
             return;
@@ -173,6 +180,7 @@ public final class ExclusiveSection {
 
     /** Called from running guest code; returns once every other vCPU is paused. Calls may nest. */
     public void begin(Cpu cpu) {
+        settle(cpu);
         if (cpus.size() < 2) {
             return;
         }

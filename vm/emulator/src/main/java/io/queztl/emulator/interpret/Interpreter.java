@@ -218,12 +218,32 @@ public final class Interpreter {
 
     /** Finishes the exits from native mode. */
     private final class Fallback implements NativeCpu.Fallback {
+        private static final int SYSCALL = 0x050F;
+
+        /** The commonest exit, decoded once. */
+        private @Nullable Block systemCall;
+
         @Override
         public Insn step() {
             long linear = c.effectiveBase[Cpu.CS] + c.rip;
-            Block b = codeCache.decode(c, workspace, linear, c.mem.fetch(linear), 1);
+            long physical = c.mem.fetch(linear);
+            Block b = systemCall;
+            if (b == null || !isSystemCall(physical)) {
+                b = codeCache.decode(c, workspace, linear, physical, 1);
+                if (c.mode64 && b.bytes == 2 && b.decoded[0].row.mnemonic.equals("SYSCALL")) {
+                    systemCall = b;
+                }
+            }
             run(b, c.rip);
             return b.decoded[0];
+        }
+
+        private boolean isSystemCall(long physical) {
+            return c.mode64
+                    && c.remote == null
+                    && (physical & 0xfff) != 0xfff
+                    && c.shared.memory.isRam(physical, 2)
+                    && c.mem.ramLoad(c.mem.ramOffset(physical), 2) == SYSCALL;
         }
 
         @Override

@@ -48,6 +48,7 @@ final class Exits {
             return c.attention == 0 ? Next.STEP : Next.CONTINUE;
         }
         registers.receive(c);
+        space.process.clock.undo(c);
         if (registers.dataSelectors() != 0 || registers.codeSelector() != StubLayout.USER_CODE) {
             loadSegments(c, registers);
         }

@@ -6,6 +6,7 @@ import io.queztl.emulator.cpu.Flags;
 import io.queztl.emulator.decode.Insn;
 import io.queztl.emulator.mmu.Mmu;
 import io.queztl.emulator.ops.DebugRegisters;
+import io.queztl.linux.HostLoad;
 import io.queztl.linux.LinuxException;
 import io.queztl.linux.Log;
 import io.queztl.machine.cpu.Feature;
@@ -67,6 +68,11 @@ public final class NativeCpu implements AutoCloseable {
 
     private final StartAttempts attempts = new StartAttempts(System.nanoTime());
 
+    private final Polling polling;
+
+    /** The process whose executor may be polling. */
+    private @Nullable SandboxProcess polled;
+
     /** What native mode would have saved since the last sandbox was closed. */
     private long missedNanos;
 
@@ -91,9 +97,10 @@ public final class NativeCpu implements AutoCloseable {
         this.c = c;
         this.ram = ram;
         this.fallback = fallback;
-        always = mode == NativeMode.ALWAYS;
+        always = mode == NativeMode.ALWAYS || mode == NativeMode.POLLED;
         predictor = new Predictor(c.counters);
         guest = new GuestTables(c);
+        polling = new Polling(mode == NativeMode.POLLED ? () -> 1 : HostLoad::freeCpus);
     }
 
     // ---- deciding
@@ -185,7 +192,9 @@ public final class NativeCpu implements AutoCloseable {
         }
         try {
             ShadowSpace space = all.current();
-            if (prepare(space) && !space.isOutdated()) {
+            if (space.process.clock.covers(c.rip)) {
+                interpret(space);
+            } else if (prepare(space) && !space.isOutdated()) {
                 stretch(space, all.sandbox.stub);
             }
         } catch (SandboxException e) {
@@ -247,10 +256,16 @@ public final class NativeCpu implements AutoCloseable {
             predictor.costs(HostCosts.measure(stub, process));
             return;
         }
-        if (!execute(process)) {
+        if (polling.isActive()) {
+            executePolled(process, start);
+        } else if (!execute(process)) {
             return;
         }
         long nanos = process.cpuNanos(System.nanoTime() - start);
+        boolean wasPolled = polling.isActive();
+        if (c.remote == null) {
+            polling.ran(nanos);
+        }
         long orders = process.takeOrdersDone();
         c.counters.nativeStretches++;
         c.counters.nativeNanos += nanos;
@@ -271,7 +286,12 @@ public final class NativeCpu implements AutoCloseable {
         boolean sensitive = access == HostAbi.EXECUTE && (rights & ShadowSpace.SENSITIVE) != 0;
         // If nothing had to be mapped, the fault has another reason, and would come again.
         boolean mapped = (rights & access) != 0 && process.hasOrders();
-        predictor.ran(nanos, orders, process.time.count(), access == HostAbi.EXECUTE && !sensitive);
+        predictor.ran(
+                nanos,
+                orders,
+                process.time.count(),
+                wasPolled,
+                access == HostAbi.EXECUTE && !sensitive);
         decide();
         if (mapped) {
             c.counters.nativeMisses++;
@@ -292,12 +312,16 @@ public final class NativeCpu implements AutoCloseable {
         int steps = 0;
         do {
             long rip = c.rip;
-            space.process.time.learn(rip, fallback.step());
+            if (space.process.time.learn(rip, fallback.step())) {
+                space.patchClock(rip);
+            }
         } while (c.cpl == 3 && c.attention == 0 && space.hasTrap(c.rip) && ++steps < MAX_BLOCKS);
     }
 
     /** Runs guest code in the sandbox; false if the vCPU needs attention first. */
     private boolean execute(SandboxProcess process) {
+        process.block(); // A kick would not hold a polling executor.
+
         // Either the check sees a new bit of attention, or the thread that sets it sees the
         // process.
         running.set(process);
@@ -306,16 +330,58 @@ public final class NativeCpu implements AutoCloseable {
                 return false;
             }
             process.start();
-            try {
-                process.await();
-            } catch (SandboxException e) {
-                // Memory has moved on, and the registers are lost: the program must not resume.
-                c.rip = 0;
-                throw e;
-            }
+            await(process);
             return true;
         } finally {
             running.lazySet(null);
+        }
+    }
+
+    /** Runs guest code on another CPU, and sleeps only if that takes long. */
+    private void executePolled(SandboxProcess process, long start) {
+        if (polled != null && polled != process) {
+            polled.block();
+        }
+        polled = process;
+        long limit = polling.patience(process.startPolled());
+        for (int looks = 1; looks % 64 != 0 || System.nanoTime() - start < limit; looks++) {
+            if (process.hasPosted()) {
+                return;
+            }
+            Thread.onSpinWait();
+        }
+        polling.end();
+        process.stopPolling();
+        running.set(process);
+        try {
+            if (c.attention != 0) {
+                kick();
+            }
+            await(process);
+        } finally {
+            running.lazySet(null);
+        }
+    }
+
+    private void await(SandboxProcess process) {
+        try {
+            process.await();
+        } catch (SandboxException e) {
+            // Memory has moved on, and the registers are lost: the program must not resume.
+            c.rip = 0;
+            throw e;
+        }
+    }
+
+    /**
+     * Makes sure that no guest code runs in the sandbox. A program can forge the end of a polled
+     * stretch, so this precedes every flush, and whatever relies on a paused vCPU.
+     */
+    public void settle() {
+        polling.end();
+        if (polled instanceof SandboxProcess process) {
+            polled = null;
+            process.block();
         }
     }
 
@@ -355,6 +421,7 @@ public final class NativeCpu implements AutoCloseable {
      * @param keeps whether the translations of its PCID stay valid
      */
     public void addressSpaceChanged(boolean keeps) {
+        settle();
         missedNanos += predictor.review();
         long next = c.cr3 & GuestTables.ADDRESS;
         ShadowSpaces all = spaces;
@@ -374,6 +441,7 @@ public final class NativeCpu implements AutoCloseable {
 
     /** Drops the translations of all address spaces. */
     public void flush() {
+        settle();
         ShadowSpaces all = spaces;
         if (all != null) {
             all.flush();
@@ -382,6 +450,7 @@ public final class NativeCpu implements AutoCloseable {
 
     /** Drops the translations of one PCID. */
     public void flush(int pcid) {
+        settle();
         ShadowSpaces all = spaces;
         if (all != null) {
             all.flush(pcid, ShadowSpace.UNUSED);
@@ -392,12 +461,14 @@ public final class NativeCpu implements AutoCloseable {
     public void flushPage(int pcid, long linear) {
         ShadowSpaces all = spaces;
         if (all != null && linear >= 0) {
+            settle();
             all.flushPage(pcid, linear);
         }
     }
 
     /** Drops the translations that can write to a guest-physical page. */
     public void flushWrites(long physical) {
+        settle();
         ShadowSpaces all = spaces;
         if (all != null) {
             all.flushWrites(physical);
@@ -430,6 +501,7 @@ public final class NativeCpu implements AutoCloseable {
     @Override
     public void close() {
         ShadowSpaces all = spaces;
+        polled = null;
         spaces = null;
         missedNanos = 0;
         c.prefersNative = false;

@@ -6,6 +6,8 @@ public enum NativeMode {
     AUTO,
     /** Wherever it can; for tests. */
     ALWAYS,
+    /** As {@link #ALWAYS}, and it takes a CPU for free even on a busy host; for tests. */
+    POLLED,
     /** Never. */
     OFF;
 
@@ -22,6 +24,7 @@ public enum NativeMode {
         return switch (name) {
             case "auto" -> AUTO;
             case "always" -> ALWAYS;
+            case "polled" -> POLLED;
             case "off" -> OFF;
             default ->
                     throw new IllegalArgumentException(
@@ -29,7 +32,7 @@ public enum NativeMode {
                                     + name
                                     + "' of "
                                     + PROPERTY
-                                    + ": expected auto, always or off");
+                                    + ": expected auto, always, polled or off");
         };
     }
 }

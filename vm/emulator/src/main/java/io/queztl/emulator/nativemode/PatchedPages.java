@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The copies that stand in for hot pages with {@link SensitiveInstructions} in one sandboxed
  * process. They have INT3 in place of those instructions, so the rest of such a page runs natively.
+ * The page with {@link ClockCalls} gets a copy too.
  */
 final class PatchedPages {
     private static final byte INT3 = (byte) 0xCC;
@@ -41,18 +42,15 @@ final class PatchedPages {
     void clear() {
         Arrays.fill(copies, null);
         made = 0;
+        process.clock.clear();
     }
 
     /** Orders a copy of a page to be mapped; false if the page cannot be patched. */
     boolean add(long address, long physical) {
         BooleanSupplier isCurrent = c.shared.codeCache.unchanged(c, physical);
         long ramOffset = c.shared.memory.secondStage().ramPage(physical);
-        byte[] content =
-                c.shared
-                        .memory
-                        .ram()
-                        .asSlice(ramOffset, StubLayout.PAGE)
-                        .toArray(ValueLayout.JAVA_BYTE);
+        byte[] original = read(physical);
+        byte[] content = original.clone();
         BitSet traps = sensitive.traps(address, ramOffset, content);
         if (traps == null) {
             return false;
@@ -60,6 +58,7 @@ final class PatchedPages {
         for (int at = traps.nextSetBit(0); at >= 0; at = traps.nextSetBit(at + 1)) {
             content[at] = INT3;
         }
+        process.clock.patch(address, original, content);
         int number = find(address);
         if (number < 0) {
             number = made++ % copies.length;
@@ -68,6 +67,16 @@ final class PatchedPages {
         copies[number] = new Copy(address, traps, isCurrent);
         process.mapCopy(address, number, content);
         return true;
+    }
+
+    /** Returns the bytes of a guest-physical page. */
+    byte[] read(long physical) {
+        long ramOffset = c.shared.memory.secondStage().ramPage(physical);
+        return c.shared
+                .memory
+                .ram()
+                .asSlice(ramOffset, StubLayout.PAGE)
+                .toArray(ValueLayout.JAVA_BYTE);
     }
 
     private int find(long linear) {

@@ -140,18 +140,19 @@ final class Predictor {
      *
      * @param nanos how long it took, with its exit
      * @param orders how many the mapper has carried out for it
-     * @param timeReads how many the stub has answered
+     * @param timeReads see {@link TimeReads#count}
+     * @param polled whether its exit has needed no context switch
      * @param foundCode whether it has ended at new code, which the translator would have had to
      *     decode
      */
-    void ran(long nanos, long orders, long timeReads, boolean foundCode) {
+    void ran(long nanos, long orders, long timeReads, boolean polled, boolean foundCode) {
         stretches++;
         Account a = current;
-        long cost =
-                exitNanos + OWN_EXIT_NANOS + (orders == 0 ? 0 : exitNanos + orders * orderNanos);
+        long exit = polled ? exitNanos / 3 : exitNanos;
+        long cost = exit + OWN_EXIT_NANOS + (orders == 0 ? 0 : exitNanos + orders * orderNanos);
         // An exit evicts what the self-test's exits have found in the caches.
-        long reads = Math.min(nanos, timeReads * exitNanos / 2);
-        long own = Math.max(0, nanos - reads - exitNanos * 3 / 2);
+        long reads = Math.min(nanos, timeReads * exitNanos / (2 * TimeReads.SIGNAL_COST));
+        long own = Math.max(0, nanos - reads - exit * 3 / 2);
         long reserve = RESERVE * START_ORDERS * orderNanos;
         a.balance =
                 Math.min(

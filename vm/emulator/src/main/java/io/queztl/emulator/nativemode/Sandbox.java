@@ -22,7 +22,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The sandboxed processes of one vCPU. The vCPU's thread uses it, and lets one of their threads run
- * at a time; the kernel attests that the others are blocked in a report.
+ * at a time; the kernel attests that the others are blocked in a report. The exception is one
+ * executor during {@link Polling}.
  *
  * <p>All processes are children of the thread {@code queztl-native}, and are killed when it ends.
  * If one of them ends, or the {@link Watchdog} gives up a wait, all are killed, and every further
@@ -240,6 +241,19 @@ final class Sandbox implements AutoCloseable {
         }
     }
 
+    /** Starts an executor on another CPU. If it has withdrawn its report, it makes another. */
+    void startBeside(Task executor) {
+        watchdog.guest(executor);
+        listener.wakeOnSameCpu(false);
+        boolean _ = reply(executor, 0);
+        listener.wakeOnSameCpu(true);
+    }
+
+    /** Whether an executor that has polled can be started without a reply. */
+    boolean mayStillPoll(Task executor) {
+        return !ended && !executor.waits;
+    }
+
     /** Waits for the end of what {@link #start} has started. */
     void finish(Task executor) {
         await(executor);
@@ -302,8 +316,7 @@ final class Sandbox implements AutoCloseable {
      * Kills the processes, and waits for their end. One that is stuck in the host's kernel is left
      * behind; it runs no further instruction.
      */
-    @Override
-    public void close() {
+    void kill() {
         abort(zygote);
         boolean interrupted = Thread.interrupted();
         try {
@@ -314,6 +327,11 @@ final class Sandbox implements AutoCloseable {
         if (interrupted) {
             Thread.currentThread().interrupt();
         }
+    }
+
+    @Override
+    public void close() {
+        kill();
         listener.close();
         release();
     }

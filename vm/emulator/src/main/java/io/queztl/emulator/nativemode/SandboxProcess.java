@@ -3,6 +3,8 @@ package io.queztl.emulator.nativemode;
 import io.queztl.emulator.mmu.RawMemory;
 import io.queztl.linux.ChildProcesses;
 import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
+import java.lang.invoke.VarHandle;
 
 /**
  * One sandboxed process, whose address space holds pages of one address space of the guest. Changes
@@ -12,6 +14,10 @@ final class SandboxProcess {
     /** Reading the process's clock would slow shorter stretches. */
     private static final long SHORT_NANOS = 100_000;
 
+    /** Some 100 µs at least, which outlasts most system calls of the guest. */
+    private static final int POLLS = 20_000;
+
+    private static final VarHandle INT = ValueLayout.JAVA_INT.varHandle();
     private static final RawMemory HOST = RawMemory.HOST;
 
     private final Sandbox sandbox;
@@ -27,6 +33,7 @@ final class SandboxProcess {
     final UserRegisters registers;
 
     final TimeReads time;
+    final ClockCalls clock;
 
     /** Where the list of orders begins, and where the next order goes. */
     private final long orders;
@@ -42,6 +49,9 @@ final class SandboxProcess {
     private boolean overflowed;
 
     private long ordersDone;
+
+    /** Whether the executor may be running although its stretch has ended. */
+    private boolean polls;
 
     /** Takes over a process whose executor has made its first report. */
     SandboxProcess(
@@ -64,11 +74,13 @@ final class SandboxProcess {
         }
         time = new TimeReads(slot);
         time.clear();
+        clock = new ClockCalls(slot, sandbox.stub.clock);
         eraseFrames();
     }
 
     /** Erases the registers that earlier guest code has left where later code could read them. */
     void eraseFrames() {
+        block();
         slot.asSlice(StubLayout.STACK, StubLayout.SLOT_BYTES - StubLayout.STACK).fill((byte) 0);
     }
 
@@ -164,12 +176,65 @@ final class SandboxProcess {
 
     /** Starts guest code with the {@link #registers}, unless it has been kicked already. */
     void start() {
+        block();
         sandbox.start(executor);
+    }
+
+    /**
+     * Starts guest code on another CPU. A kick may be lost until {@link #stopPolling}.
+     *
+     * @return whether the executor was polling, so that it need not wake up
+     */
+    boolean startPolled() {
+        if (polls
+                && sandbox.mayStillPoll(executor)
+                && INT.compareAndSet(
+                        slot, (long) StubLayout.TURN, StubLayout.STOPPED, StubLayout.RUNS)) {
+            return true;
+        }
+        block();
+        polls = true;
+        INT.setVolatile(slot, (long) StubLayout.TURN, StubLayout.RUNS);
+        INT.setVolatile(slot, (long) StubLayout.POLLS, POLLS);
+        sandbox.startBeside(executor);
+        return false;
+    }
+
+    /** Whether the executor claims to have stopped, and polls; guest code can forge that. */
+    boolean hasPosted() {
+        long address = slot.address();
+        int turn = HOST.getInt(address + StubLayout.TURN);
+        VarHandle.acquireFence();
+        if (turn != StubLayout.STOPPED) {
+            return false;
+        }
+        for (int n = 0; n < 3; n++) {
+            executor.report[n] = HOST.getLong(address + StubLayout.POSTED + 8L * n);
+        }
+        return true;
+    }
+
+    /** Has the executor block once it has stopped; {@link #await} must follow. */
+    void stopPolling() {
+        polls = false;
+        INT.setVolatile(slot, (long) StubLayout.POLLS, 0);
     }
 
     /** Waits until guest code has stopped. */
     void await() {
         sandbox.finish(executor);
+    }
+
+    /** Returns when the host's kernel attests that no guest code runs: it is blocked, or killed. */
+    void block() {
+        if (polls) {
+            stopPolling();
+            try {
+                await();
+            } catch (SandboxException e) {
+                sandbox.kill(); // The next start fails.
+            }
+        }
     }
 
     /**

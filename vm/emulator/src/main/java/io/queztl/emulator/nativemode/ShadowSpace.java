@@ -291,6 +291,20 @@ final class ShadowSpace {
         return t.rights[index];
     }
 
+    /** Patches the page of an RDTSCP if that begins one of the {@link ClockCalls}. */
+    void patchClock(long linear) {
+        ShadowTable t = find(linear);
+        int index = ShadowTable.index(linear);
+        if (t == null || t.rights[index] != (HostAbi.READ | HostAbi.EXECUTE)) {
+            return;
+        }
+        long physical = t.pages[index] & GuestTables.ADDRESS;
+        if (ClockCalls.isAt(patched.read(physical), (int) (linear - t.address(index)))
+                && patched.add(t.address(index), physical)) {
+            t.rights[index] = HostAbi.EXECUTE | PATCHED;
+        }
+    }
+
     private void unmapCopy(long address) {
         ShadowTable t = find(address);
         int index = ShadowTable.index(address);

@@ -3,7 +3,9 @@ package io.queztl.emulator.nativemode;
 import static io.queztl.emulator.machinecode.Assembler.LOAD;
 import static io.queztl.emulator.machinecode.Assembler.MAP_0F;
 import static io.queztl.emulator.machinecode.Assembler.RAX;
+import static io.queztl.emulator.machinecode.Assembler.RBP;
 import static io.queztl.emulator.machinecode.Assembler.RBX;
+import static io.queztl.emulator.machinecode.Assembler.RCX;
 import static io.queztl.emulator.machinecode.Assembler.RDI;
 import static io.queztl.emulator.machinecode.Assembler.RDX;
 import static io.queztl.emulator.machinecode.Assembler.RSI;
@@ -32,10 +34,11 @@ import java.util.stream.Stream;
  *   <li>The <em>executor</em>, the second thread, runs guest code until a signal arrives.
  * </ul>
  *
- * <p>Each loop reports by {@link HostAbi#REPORT}, which blocks until the vCPU replies. Only the
- * executor touches writable memory. Its filter allows no call but the report, the exit and reading
- * the clock, each at one address, so guest code gains nothing by jumping here. It cannot block or
- * redirect signals either: the handler is left by IRETQ, and not by {@code sigreturn}.
+ * <p>Each loop reports by {@link HostAbi#REPORT}, which blocks until the vCPU replies; the executor
+ * may poll first. Only the executor touches writable memory. Its filter allows no call but the
+ * report, the exit and reading the clock, each at fixed addresses, so guest code gains nothing by
+ * jumping here. It cannot block or redirect signals either: the handler is left by IRETQ, and not
+ * by {@code sigreturn}.
  */
 final class Stub {
     /** The signal that ends a stretch of guest code. */
@@ -60,13 +63,13 @@ final class Stub {
     };
 
     /** Offsets of the constants in the page. */
-    private static final int NAME = 0x800,
-            ACTION = 0x820,
-            SIGNAL_MASK = 0x840,
-            SIGNAL_STACK = 0x850,
-            TIMER = 0x870;
+    private static final int NAME = 0xB00,
+            ACTION = 0xB20,
+            SIGNAL_MASK = 0xB40,
+            SIGNAL_STACK = 0xB50,
+            TIMER = 0xB70;
 
-    private static final int MAPPER_FILTER = 0x900, EXECUTOR_FILTER = 0xC00;
+    private static final int MAPPER_FILTER = 0xC00, EXECUTOR_FILTER = 0xE00;
 
     /** SA_SIGINFO, SA_RESTORER, SA_ONSTACK and SA_NODEFER. */
     private static final long ACTION_FLAGS = 0x4C00_0004L;
@@ -96,7 +99,7 @@ final class Stub {
     private final int exit = a.label();
     private final byte[] page;
 
-    /** The addresses behind the three system calls that the executor may make. */
+    /** The addresses behind system calls that the executor may make. */
     private final long afterClock, afterReport, afterExit;
 
     /** The end of the code that starts guest code. */
@@ -104,6 +107,8 @@ final class Stub {
 
     /** Code for the self-test: a system call; RDTSC, followed by an undefined instruction. */
     final long callProbe, timeProbe;
+
+    final ClockCalls.Code clock;
 
     /** Writes the page; the zygote starts at its first byte. */
     Stub() {
@@ -120,12 +125,18 @@ final class Stub {
         afterClock = BASE + TimeReads.write(a, report);
         a.bind(report);
         handler();
+        int enter = a.label();
+        poll(enter);
+        calls.call(HostAbi.REPORT);
         afterReport = here();
+        calls.ifFailed(exit);
+        a.bind(enter);
         entry();
         afterEntry = here();
         a.bind(exit);
         calls.call(HostAbi.EXIT_GROUP, 1);
         afterExit = here();
+        clock = ClockCalls.write(a);
         callProbe = here();
         calls.call(HostAbi.EXIT);
         timeProbe = here();
@@ -278,11 +289,43 @@ final class Stub {
             a.int8(16);
             a.registers(0x8C, 2, segment, RDX); // mov dx, segment
         }
-        calls.call(HostAbi.REPORT);
+    }
+
+    /**
+     * Posts the report in memory, and jumps if the vCPU replies there in time ({@link Polling}).
+     */
+    private void poll(int enter) {
+        int look = a.label();
+        int giveUp = a.label();
+        int block = a.label();
+        calls.load(RBX, SLOT);
+        a.memory(LOAD, 4, RCX, RBX, StubLayout.POLLS);
+        calls.ifZero(RCX, block);
+        for (int n = 0; n < 3; n++) {
+            a.memory(Assembler.STORE, 8, CallWriter.ARGUMENTS[n], RBX, StubLayout.POSTED + 8 * n);
+        }
+        calls.load(RAX, StubLayout.STOPPED);
+        a.memory(Assembler.STORE, 4, RAX, RBX, StubLayout.TURN);
+        calls.load(RBP, StubLayout.RUNS);
+        a.bind(look);
+        a.int16(0x90F3); // pause
+        a.memory(Assembler.CMP, 4, RBP, RBX, StubLayout.TURN);
+        a.jumpIf(Assembler.EQUAL, enter);
+        a.memory(0x83, 4, 7, RBX, StubLayout.POLLS); // cmp
+        a.int8(0);
+        a.jumpIf(Assembler.EQUAL, giveUp);
+        a.immediate(5, 4, RCX, 1); // sub
+        a.jumpIf(Assembler.NOT_EQUAL, look);
+        a.bind(giveUp);
+        calls.load(RCX, StubLayout.BLOCKS);
+        a.int8(0xF0); // lock
+        a.memory(MAP_0F | 0xB1, 4, RCX, RBX, StubLayout.TURN); // cmpxchg
+        a.registers(Assembler.CMP, 4, RAX, RBP);
+        a.jumpIf(Assembler.EQUAL, enter);
+        a.bind(block);
     }
 
     private void entry() {
-        calls.ifFailed(exit);
         int clean = a.label();
         calls.ifZero(RDX, clean);
         calls.load(RAX, 0);
@@ -350,15 +393,14 @@ final class Stub {
     }
 
     private byte[] executorFilter() {
+        Is monotonic = new Is(FilterRules.argument(0), HostAbi.CLOCK_MONOTONIC);
         return new FilterRules()
                 .when(FilterRules.ALLOW, callAt(HostAbi.REPORT, afterReport))
                 .when(FilterRules.ALLOW, callAt(HostAbi.EXIT_GROUP, afterExit))
+                .when(FilterRules.ALLOW, callAt(HostAbi.CLOCK_GETTIME, afterClock, monotonic))
                 .when(
                         FilterRules.ALLOW,
-                        callAt(
-                                HostAbi.CLOCK_GETTIME,
-                                afterClock,
-                                new Is(FilterRules.argument(0), HostAbi.CLOCK_MONOTONIC)))
+                        callAt(HostAbi.CLOCK_GETTIME, clock.afterCall(), monotonic))
                 .otherwise(FilterRules.TRAP);
     }
 

@@ -58,6 +58,23 @@ final class StubLayout {
     /** In INPUT: pairs of an instruction's address and its length, for {@link TimeReads}. */
     static final int TIME_SITES = 1152, TIME_SITE_COUNT = 4;
 
+    /** In INPUT: how often the executor looks at {@link #TURN} before it blocks in a report. */
+    static final int POLLS = 1280;
+
+    /** In INPUT: 1 if the stub may answer {@link ClockCalls}, and the addresses behind them. */
+    static final int CLOCK_KNOWN = 204, CLOCK_RETURNS = 1344, CLOCK_SITE_COUNT = 16;
+
+    /** In STACK: seven words for one such call. */
+    static final int CLOCK_SCRATCH = STACK + 128;
+
+    /** In STACK: whose turn it is, and the three values of a report that is no system call. */
+    static final int TURN = STACK + 64, POSTED = TURN + 8;
+
+    /**
+     * Values of {@link #TURN}: the executor blocks, is to run guest code, or has stopped and polls.
+     */
+    static final int BLOCKS = 0, RUNS = 1, STOPPED = 2;
+
     /** The lowest word of STACK counts the reads that the stub has answered. */
     static final int TIME_READS = STACK;
 

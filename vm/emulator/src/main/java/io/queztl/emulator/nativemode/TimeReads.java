@@ -29,6 +29,9 @@ import java.lang.foreign.MemorySegment;
  * code, so the vCPU tells it the addresses at which the interpreter has found these instructions.
  */
 final class TimeReads {
+    /** How many {@link ClockCalls} take as long as one read by a signal. */
+    static final int SIGNAL_COST = 6;
+
     private static final int GENERAL_PROTECTION = 13;
     private static final int RDTSC_LENGTH = 2, RDTSCP_LENGTH = 3;
 
@@ -58,8 +61,8 @@ final class TimeReads {
         return slot + StubLayout.TIME_SITES + 16L * number;
     }
 
-    /** Notes the instruction at an address if it reads the TSC. */
-    void learn(long rip, Insn i) {
+    /** Notes the instruction at an address if it reads the TSC; returns true for RDTSCP. */
+    boolean learn(long rip, Insn i) {
         int length =
                 switch (i.row.mnemonic) {
                     case "RDTSC" -> RDTSC_LENGTH;
@@ -71,6 +74,7 @@ final class TimeReads {
             HOST.putLong(site(sites), rip);
             HOST.putLong(site(sites) + 8, length);
         }
+        return length == RDTSCP_LENGTH;
     }
 
     /** Prepares a start of guest code. */
@@ -82,9 +86,10 @@ final class TimeReads {
         HOST.putLong(slot + StubLayout.TSC_OFFSET, offset);
         HOST.putInt(slot + StubLayout.TSC_AUX, (int) c.msrs.tscAux);
         HOST.putInt(slot + StubLayout.TIME_READS, 0);
+        HOST.putInt(slot + StubLayout.CLOCK_KNOWN, offset == Clock.UNKNOWN ? 0 : 1);
     }
 
-    /** How many reads the stub has answered since the start, unless guest code has changed that. */
+    /** The reads since the start, weighted by their cost, unless guest code has changed that. */
     long count() {
         return HOST.getInt(slot + StubLayout.TIME_READS) & 0xffff_ffffL;
     }
@@ -104,7 +109,8 @@ final class TimeReads {
         calls.copy(RSI, RSP);
         calls.call(HostAbi.CLOCK_GETTIME, HostAbi.CLOCK_MONOTONIC);
         int afterCall = a.length();
-        a.memory(0xFF, 4, 0, INPUT, StubLayout.TIME_READS); // inc
+        a.memory(0x83, 4, 0, INPUT, StubLayout.TIME_READS); // add
+        a.int8(SIGNAL_COST);
         a.memory(LOAD, 8, RSI, FRAME, SignalFrame.STATE_POINTER);
         calls.load(RAX, COMPONENTS);
         calls.load(RDX, 0);

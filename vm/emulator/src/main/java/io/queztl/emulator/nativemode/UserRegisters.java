@@ -76,16 +76,23 @@ final class UserRegisters {
         long upper = 0;
         for (int n = 0; n < 16; n++) {
             int at = n * Cpu.VEC_STRIDE;
-            HOST.putLong(area + XMM + 16L * n, v[at]);
-            HOST.putLong(area + XMM + 16L * n + 8, v[at + 1]);
-            HOST.putLong(area + YMM + 16L * n, v[at + 2]);
-            HOST.putLong(area + YMM + 16L * n + 8, v[at + 3]);
+            update(area + XMM + 16L * n, v[at]);
+            update(area + XMM + 16L * n + 8, v[at + 1]);
+            update(area + YMM + 16L * n, v[at + 2]);
+            update(area + YMM + 16L * n + 8, v[at + 3]);
             upper |= v[at + 2] | v[at + 3];
         }
         HOST.putInt(area + MXCSR, c.mxcsr & MXCSR_BITS);
         sendX87(c.x87, area);
         // SSE code is slower while the CPU takes the upper halves for used.
-        HOST.putLong(area + IN_USE, FPU | SSE | (upper == 0 ? 0 : AVX));
+        update(area + IN_USE, FPU | SSE | (upper == 0 ? 0 : AVX));
+    }
+
+    /** A write would take the cache line from an executor on another CPU. */
+    private static void update(long address, long value) {
+        if (HOST.getLong(address) != value) {
+            HOST.putLong(address, value);
+        }
     }
 
     private static void sendX87(X87 x, long area) {

@@ -12,10 +12,12 @@ import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Random;
 import java.util.concurrent.Callable;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -153,6 +155,64 @@ class SandboxTest {
             guest.process.await();
             assertThat(guest.count()).isZero();
             assertThat(guest.process.registers.signal()).isZero();
+        }
+    }
+
+    @Test
+    void forgedEndOfAPolledStretch_runsOnOnlyUntilTheExecutorMustBlock() throws Exception {
+        try (Guest guest = new Guest()) {
+            // mov eax, STOPPED; mov [TURN], eax; and then the loop
+            guest.page
+                    .asByteBuffer()
+                    .order(ByteOrder.LITTLE_ENDIAN)
+                    .put((byte) 0xB8)
+                    .putInt(StubLayout.STOPPED)
+                    .put((byte) 0xA3)
+                    .putLong(StubLayout.SLOT + StubLayout.TURN)
+                    .put(LOOP);
+            while (guest.count() == 0) {
+                guest.process.registers.startAt(CODE, FLAGS);
+                guest.process.startPolled();
+                await(() -> guest.process.hasPosted() || guest.isBlocked());
+                guest.process.block();
+            }
+            long count = guest.count();
+            await(guest::isBlocked);
+            assertThat(guest.count()).isEqualTo(count);
+        }
+    }
+
+    @Test
+    void polledStretchesWithKicksAndPauses_eachRunAtMostOnce() throws Exception {
+        try (Guest guest = new Guest()) {
+            guest.page.copyFrom(
+                    MemorySegment.ofArray(HexFormat.of().parseHex("48ff0425000840000f05")));
+            Random random = new Random(1);
+            long completed = 0;
+            for (int n = 0; n < 3000; n++) {
+                guest.process.registers.startAt(CODE, FLAGS);
+                guest.process.startPolled();
+                if (random.nextInt(8) == 0) {
+                    guest.process.kick();
+                }
+                long end = System.nanoTime() + random.nextInt(100_000);
+                while (!guest.process.hasPosted() && System.nanoTime() - end < 0) {
+                    Thread.onSpinWait();
+                }
+                if (!guest.process.hasPosted()) {
+                    guest.process.block();
+                }
+                long rip = guest.process.registers.rip();
+                completed +=
+                        guest.process.registers.signal() != 0 && rip > CODE && rip < CODE + COUNTER
+                                ? 1
+                                : 0;
+                assertThat(guest.count()).isEqualTo(completed);
+                if (random.nextInt(50) == 0) {
+                    Thread.sleep(2);
+                }
+            }
+            assertThat(completed).isPositive();
         }
     }
 
