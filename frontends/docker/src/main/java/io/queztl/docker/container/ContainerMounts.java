@@ -40,6 +40,9 @@ final class ContainerMounts {
             Pattern.compile(
                     "/var|/var/lib/(docker|containerd|containers|buildkit|k0s|rancher(/\\w+)?)|/home/[^/]+/\\.local/share/(docker|containers|buildkit)");
 
+    /** The label that chooses between folders and disks for a container's new volumes. */
+    private static final String KIND_LABEL = "io.queztl.volumes";
+
     private static final int FILE_TYPE = 0170000;
     private static final int SOCKET = 0140000;
 
@@ -58,6 +61,9 @@ final class ContainerMounts {
     private final Set<String> newVolumes = new HashSet<>();
     private final Map<String, Object> declared = new LinkedHashMap<>();
 
+    private final boolean privileged;
+    private final boolean onDisks;
+
     /** Finds the containers that {@code --volumes-from} names. */
     @FunctionalInterface
     interface Others {
@@ -73,6 +79,13 @@ final class ContainerMounts {
     ContainerMounts(JsonObject image, JsonObject body, Others others)
             throws DockerException, IOException {
         JsonObject host = body.object("HostConfig");
+        privileged = host.flag("Privileged");
+        String kind = body.strings("Labels").getOrDefault(KIND_LABEL, "folder");
+        if (!kind.matches("folder|disk")) {
+            throw DockerException.invalid(
+                    "invalid label %s=%s; expected folder or disk.".formatted(KIND_LABEL, kind));
+        }
+        onDisks = kind.equals("disk");
         for (String bind : host.textOrTexts("Binds")) {
             add(MountPoint.ofBind(bind), Map.of());
         }
@@ -284,10 +297,9 @@ final class ContainerMounts {
     /**
      * Creates missing volumes and host folders, as Docker does.
      *
-     * @param engineBytes the size of a new volume for an inner engine; 0 if the container can run
-     *     none
+     * @param diskBytes the size of a new disk volume
      */
-    List<Volume> create(Volumes volumes, long engineBytes) throws DockerException, IOException {
+    List<Volume> create(Volumes volumes, long diskBytes) throws DockerException, IOException {
         List<Volume> mounts = new ArrayList<>();
         for (MountPoint point : points.values()) {
             if (sockets.contains(point.target())) {
@@ -304,11 +316,14 @@ final class ContainerMounts {
                 Map<String, String> own = labels.getOrDefault(point.source(), Map.of());
                 own = point.anonymous() ? Volumes.anonymous(own) : own;
                 VolumeInfo volume =
-                        engineBytes > 0
-                                        && point.writable()
+                        point.writable()
                                         && point.subpath().isEmpty()
-                                        && ENGINE_DATA.matcher(point.target()).matches()
-                                ? volumes.preferDisk(point.source(), own, engineBytes)
+                                        && (onDisks
+                                                || privileged
+                                                        && ENGINE_DATA
+                                                                .matcher(point.target())
+                                                                .matches())
+                                ? volumes.preferDisk(point.source(), own, diskBytes)
                                 : volumes.obtain(point.source(), own);
                 folder = volume.folder();
                 disk = volume.disk() instanceof VolumeInfo.Disk its ? its.location() : null;

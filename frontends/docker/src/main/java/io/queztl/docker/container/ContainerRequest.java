@@ -94,10 +94,7 @@ final class ContainerRequest {
                 spec.volumes(
                                 mounts.create(
                                         volumes,
-                                        host.flag("Privileged")
-                                                ? Math.clamp(
-                                                        defaults.diskBytes(), 1L << 30, 4L << 40)
-                                                : 0))
+                                        Math.clamp(defaults.diskBytes(), 1L << 30, 4L << 40)))
                         .build();
         if (mounts.sockets(engine).stream().anyMatch(socket -> socket.host().equals(engine))) {
             // It has all of the user's rights anyway, and looks for published ports at its gateway.

@@ -149,6 +149,27 @@ class DockerApiTest extends DockerFixture {
     }
 
     @Test
+    void labelForDiskVolumes_givesADiskThatTheNextContainerTakesOver() throws Exception {
+        String label = "--label=io.queztl.volumes=";
+        assertThat(docker("", "create", label + "tape", image, "true").err())
+                .contains("expected folder or disk");
+        done(
+                "run",
+                "--name",
+                "first",
+                label + "disk",
+                "-v",
+                "/db",
+                image,
+                "sh",
+                "-c",
+                "grep ' /db ' /proc/mounts >/db/kind");
+        assertThat(done("run", "--rm", "--volumes-from", "first", image, "cat", "/db/kind"))
+                .contains("/db ext4");
+        done("rm", "-v", "first");
+    }
+
+    @Test
     void anonymousVolumes_liveAsInDocker() throws Exception {
         done("create", "--name", "base", image, "true");
         done("commit", "-c", "VOLUME /db", "base", "database");
