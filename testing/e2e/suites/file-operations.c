@@ -28,6 +28,13 @@ static int describe(int file) {
     return pread(file, text + strlen(text), 2048, 0) < 0 ? -1 : 0;
 }
 
+/* Without an open, so that only the guest's cache may answer. */
+static int describe_name(const char *path) {
+    struct stat status;
+    if (stat(path, &status) < 0) return -1;
+    return sprintf(text, "%o %d %ld", status.st_mode, (int) status.st_nlink, (long) status.st_size);
+}
+
 static int list(const char *path) {
     struct dirent **names;
     int count = scandir(path, &names, 0, alphasort);
@@ -89,6 +96,7 @@ static int perform(const char *what, const char *path, const char *word) {
     if (!strcmp(what, "cd")) return chdir(path);
     if (!strcmp(what, "mkdir")) return mkdir(path, 0777);
     if (!strcmp(what, "rmdir")) return rmdir(path);
+    if (!strcmp(what, "stat")) return describe_name(path);
     if (!strcmp(what, "list")) return list(path);
     if (!strcmp(what, "rename")) return rename(path, word);
     if (!strcmp(what, "link")) return link(path, word);

@@ -1,7 +1,8 @@
 /*
  * Repeats the host's changes to a shared folder, so that the kernel raises inotify events. The device
  * recognises these calls by their group, and changes nothing (docs/inside/file-events.md).
- * Also refreshes open files that the host has written to (docs/inside/share-cache.md).
+ * Also refreshes open files that the host has written to, and recalls delegated ones
+ * (docs/inside/share-cache.md).
  */
 #include "agent.h"
 #include <linux/mount.h>
@@ -15,6 +16,11 @@
 
 /* The group of FuseRefresh. */
 #define REFRESH (AS_IT_IS + 4)
+
+/* The group of FuseRecall, and the errors by which it ends a wait. */
+#define RECALL (AS_IT_IS + 5)
+#define RECALL_ONE EREMCHG
+#define DROP_UNUSED EOVERFLOW
 
 #define UTIME_NOW 0x3fffffff
 #define UTIME_OMIT 0x3ffffffe
@@ -158,6 +164,34 @@ int replay_changes(const char *tag)
     return 0;
 }
 
+/* Opens a directory of the working directory's file system, by FUSE's file handle for a node ID. */
+static int open_node(uint32_t node)
+{
+    uint32_t handle[] = {12, 0x81, 0, node, 0};
+    return SYS(open_by_handle_at, AT_FDCWD, handle, O_PATH);
+}
+
+static void recall(void)
+{
+    struct { uint32_t folder; char name[256]; } file;
+    struct statx status;
+    view(RECALL);
+    if (SYS(getxattr, ".", "trusted.recall", &file, sizeof file) > 0) {
+        int folder = open_node(file.folder);
+        SYS(statx, folder, file.name, AT_SYMLINK_NOFOLLOW | AT_STATX_FORCE_SYNC, STATX_SIZE, &status);
+        SYS(close, folder);
+    }
+    view(REFRESH);
+}
+
+/* Linux drops the unused names of a file system whenever that is reconfigured. */
+static void drop_unused(int root)
+{
+    int context = SYS(fspick, root, "", FSPICK_EMPTY_PATH);
+    SYS(fsconfig, context, FSCONFIG_CMD_RECONFIGURE);
+    SYS(close, context);
+}
+
 /* Returns once the device knows of this agent, and leaves a child that runs until it is killed. */
 int refresh_files(const char *tag)
 {
@@ -169,14 +203,21 @@ int refresh_files(const char *tag)
     long child = SYS(fork, 0);
     if (child) return child < 0 ? FAILED : 0;
     SYS(setsid, 0);
-    SYS(chdir, "/");
-    for (int file = 0; file < folder; file++) SYS(close, file);
+    for (int file = 0; file < folder; file++) {
+        if (file != root) SYS(close, file);
+    }
+    const char *name = SYS(fchdir, folder) == 0 && open_node(1) >= 0 ? "next-or-recall" : "next";
+    /* A stop sends SIGTERM to all, and the others may still use their files. */
+    uint64_t blocked = 1 << (SIGTERM - 1);
+    SYS(rt_sigprocmask, SIG_BLOCK, &blocked, 0, 8);
     /* All input of the guest waits for this process. */
     SYS(sched_setscheduler, 0, SCHED_FIFO, &priority);
     for (int failures = 0; failures < MOST_FAILURES;) {
-        int file = SYS(openat, folder, "next", O_RDONLY | O_NONBLOCK);
-        failures = file >= 0 || file == -ENOENT ? 0 : failures + 1;
+        int file = SYS(openat, folder, name, O_RDONLY | O_NONBLOCK);
         if (file >= 0) SYS(close, file);
+        if (file == -RECALL_ONE) recall();
+        if (file == -DROP_UNUSED) drop_unused(root);
+        failures = file >= 0 || file == -ENOENT || file == -RECALL_ONE ? 0 : failures + 1;
     }
     return FAILED;
 }

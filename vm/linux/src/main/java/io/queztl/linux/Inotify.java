@@ -28,6 +28,7 @@ public final class Inotify implements AutoCloseable {
 
     private static final int CHANGES =
             MODIFY | ATTRIB | CLOSE_WRITE | MOVED_FROM | MOVED_TO | CREATE | DELETE;
+    private static final int MOVE_SELF = 0x800;
     private static final int ONLY_DIRECTORY = 0x100_0000, EXCLUDE_UNLINKED = 0x400_0000;
     private static final int O_CLOEXEC = 0x8_0000, POLLIN = 1;
     private static final int HEADER = 16, LONGEST_EVENT = HEADER + 256, MOST_EVENTS = 1 << 15;
@@ -85,6 +86,13 @@ public final class Inotify implements AutoCloseable {
     /** Like {@link #add}, for the writes to a file, under any of its names or under none. */
     public int addWrites(HostFolder.Inode file) {
         return add(file, MODIFY);
+    }
+
+    /**
+     * Like {@link #addWrites}, and for a change of the file's attributes or of any of its names.
+     */
+    public int addChanges(HostFolder.Inode file) {
+        return add(file, MODIFY | ATTRIB | CLOSE_WRITE | MOVE_SELF);
     }
 
     private int add(HostFolder.Inode inode, int mask) {

@@ -33,6 +33,7 @@ class SharedFilesTest extends OwnFoldersFixture {
                     "cd mkdir mkdir rmdir list move rename link unlink unlink write append chmod label read read keep read-kept write-kept pages pages pages umask"
                             .split(" "));
 
+    private static final int SETTLED = 10;
     private static final List<String> WAYS = List.of("sendfile", "splice", "copy", "map");
 
     /**
@@ -179,7 +180,58 @@ class SharedFilesTest extends OwnFoldersFixture {
             assertThat(answer(shared.get(who), line))
                     .as("step %d by process %d: %s", step, who, line)
                     .isEqualTo(answer(oracles.get(who), line));
+            if (step % 2 == 0) {
+                String change = changeOfSettledFile(random);
+                String status = "stat " + change.split(" ", -1)[1] + " -";
+                assertThat(answer(shared.get(who), change))
+                        .as("step %d by process %d: %s", step, who, change)
+                        .isEqualTo(answer(oracles.get(who), change));
+                for (int vm = 1; vm < 3; vm++) {
+                    assertThat(answer(shared.get(vm), status))
+                            .as("step %d in VM %d, after %s by %d", step, vm, change, who)
+                            .isEqualTo(answer(oracles.get(vm), status));
+                    String other = "stat /s" + random.nextInt(SETTLED) + " -";
+                    assertThat(answer(shared.get(vm), other))
+                            .as("step %d in VM %d: %s", step, vm, other)
+                            .isEqualTo(answer(oracles.get(vm), other));
+                }
+            }
         }
+    }
+
+    /** These files change so seldom that the VMs mostly have delegations of them. */
+    private static String changeOfSettledFile(Random random) {
+        List<String> all =
+                List.of(
+                        "write", "write", "append", "chmod", "unlink", "rename", "link", "keep",
+                        "stat", "stat", "stat");
+        String what = all.get(random.nextInt(all.size()));
+        String second =
+                what.matches("rename|link")
+                        ? "/s" + random.nextInt(SETTLED)
+                        : String.valueOf(random.nextInt(10_000));
+        return what + " /s" + random.nextInt(SETTLED) + " " + second;
+    }
+
+    @Test
+    void manyDelegatedFiles_areRecalledAfterAChange_andAfterARestore() throws Exception {
+        String write = "for i in $(seq 400); do echo %s >new; mv new $i; done";
+        String sizes = "cd /data; stat -c %s $(seq 400) | uniq";
+        assertThat(output(host("sh", "-c", write.formatted("a")))).isEmpty();
+        own.done(guest("sleep 999 <400", "-d", "--agent", "--name", "vm"));
+        assertThat(
+                        own.done(
+                                "exec",
+                                "vm",
+                                "sh",
+                                "-c",
+                                "until [ -e /data/1 ]; do sleep 0.1; done; " + sizes))
+                .isEqualTo("2\n");
+        own.done("snapshot", "vm", "saved");
+        assertThat(output(host("sh", "-c", write.formatted("bb")))).isEmpty();
+        assertThat(own.done("exec", "vm", "sh", "-c", sizes)).isEqualTo("3\n");
+        own.done("restore", "-d", "--name", "restored", "saved");
+        assertThat(own.done("exec", "restored", "sh", "-c", sizes)).isEqualTo("3\n");
     }
 
     /** Each change has a share of its own, since the first one suspends a share's leases. */

@@ -46,6 +46,7 @@ final class ChangePoller implements AutoCloseable {
                 if (System.nanoTime() - lastTick >= TICK_MILLIS * 1_000_000L) {
                     lastTick = System.nanoTime();
                     server.session.openFiles.poll();
+                    server.session.delegations.expire();
                     tick.run();
                 }
                 server.outdated.request();

@@ -9,8 +9,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.ObjIntConsumer;
 import org.jspecify.annotations.Nullable;
@@ -49,6 +51,10 @@ final class FolderWatch implements AutoCloseable {
     private final OutdatedFiles outdated;
     private final Watches directories = new Watches();
     private final Watches files = new Watches();
+
+    /** The two reasons for which files are watched. */
+    private final Set<Integer> opened = new HashSet<>(), delegated = new HashSet<>();
+
     private final OwnChange own = new OwnChange();
     private @Nullable Inotify inotify;
     private @Nullable ObjIntConsumer<Inotify.Event> listener;
@@ -141,17 +147,19 @@ final class FolderWatch implements AutoCloseable {
     /** Watches the open file of a node ID unless it is watched; returns false if it cannot be. */
     synchronized boolean addFile(int id, Inode file) {
         if (files.watchById.containsKey(id)) {
+            opened.add(id);
             return true;
         }
         if (inotify == null && unavailable) {
             return false;
         }
         try {
-            Inotify opened = open();
-            if (count() >= maxWatches || files.watchById.size() >= maxWatches / 4) {
+            Inotify instance = open();
+            if (count() >= maxWatches || opened.size() >= maxWatches / 4) {
                 return false;
             }
-            files.put(id, opened.addWrites(file));
+            files.put(id, instance.addWrites(file));
+            opened.add(id);
             hasFiles = true;
             return true;
         } catch (LinuxException e) {
@@ -160,19 +168,79 @@ final class FolderWatch implements AutoCloseable {
         }
     }
 
+    /**
+     * Watches a file for {@link Delegations}, with watches that nothing else needs; false if it
+     * cannot be.
+     */
+    synchronized boolean addDelegated(int id, Inode file) {
+        if (delegated.contains(id)) {
+            return true;
+        }
+        if (inotify == null || incomplete || count() >= maxWatches / 4) {
+            return false;
+        }
+        try {
+            int number = inotify.addChanges(file);
+            if (files.idByWatch.getOrDefault(number, id) != id) {
+                return false;
+            }
+            files.put(id, number);
+        } catch (LinuxException e) {
+            return false;
+        }
+        delegated.add(id);
+        hasFiles = true;
+        return true;
+    }
+
+    synchronized void removeDelegated(int id) {
+        if (delegated.remove(id) && !opened.contains(id)) {
+            unwatchFile(id);
+        }
+    }
+
     synchronized void removeFile(int id) {
+        if (opened.remove(id) && !delegated.contains(id)) {
+            unwatchFile(id);
+        }
+    }
+
+    /**
+     * Recalls the delegated files that are open, so that the guest checks their pages before a
+     * read.
+     */
+    synchronized void recallOpened() {
+        if (!delegated.isEmpty()) {
+            opened.stream()
+                    .filter(delegated::contains)
+                    .forEach(id -> outdate(OutdatedFiles.recallOf(id)));
+        }
+    }
+
+    private void fileChanged(int id) {
+        if (delegated.contains(id)) {
+            outdate(OutdatedFiles.recallOf(id));
+        }
+        if (opened.contains(id)) {
+            outdate(id);
+        }
+    }
+
+    private void unwatchFile(int id) {
+        opened.remove(id);
+        delegated.remove(id);
         files.remove(id, inotify);
         hasFiles = !files.watchById.isEmpty();
     }
 
-    /** Whether any open file is watched. */
+    /** Whether any file is watched. */
     boolean hasFiles() {
         return hasFiles;
     }
 
     synchronized void removeAll() {
         directories.ids().forEach(this::remove);
-        files.ids().forEach(this::removeFile);
+        files.ids().forEach(this::unwatchFile);
     }
 
     /** Drops some events until {@link #endRequest}; see {@link OwnChange#expect}. */
@@ -225,11 +293,11 @@ final class FolderWatch implements AutoCloseable {
             int file = files.idByWatch.getOrDefault(event.watch(), 0);
             int id = directories.idByWatch.getOrDefault(event.watch(), file);
             if (event.is(Inotify.OVERFLOW)) {
-                files.ids().forEach(this::outdate);
+                files.ids().forEach(this::fileChanged);
                 report(event, 0);
             } else if (event.is(Inotify.IGNORED) && file != 0) {
-                removeFile(file);
-                outdate(file); // It has lost its last name; the refresh watches it again.
+                fileChanged(file); // It has lost its last name; a refresh watches it again.
+                unwatchFile(file);
             } else if (event.is(Inotify.IGNORED)) {
                 remove(id); // Its parent reports the removal.
             } else if (id != 0 && !own.claim(event, id)) {
@@ -240,7 +308,9 @@ final class FolderWatch implements AutoCloseable {
 
     private void report(Inotify.Event event, int id) {
         if (files.idByWatch.containsKey(event.watch())) {
-            outdate(id);
+            if (event.is(Inotify.MODIFY) || delegated.contains(id)) {
+                fileChanged(id);
+            }
         } else if (id == 0 || id == FuseLayout.ROOT_ID || !event.name().isEmpty()) {
             // A change of any other directory itself is also reported by its parent, with a name.
             leases.changed(event);

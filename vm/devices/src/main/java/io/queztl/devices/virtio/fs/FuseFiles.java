@@ -49,6 +49,7 @@ final class FuseFiles {
     static void open(FuseSession s, FuseRequest r) {
         int node = s.nodes.node(r.node);
         int access = access(s, r.u32());
+        s.delegations.beforeOpen(s.nodes.id(node));
         try (Entry entry = s.find(node)) {
             FileStatus status = entry.status();
             OpenFile file = s.share.entitled(entry, () -> entry.open(access));
@@ -136,6 +137,7 @@ final class FuseFiles {
         OpenFile file = s.handles.get(r.u64()).file();
         long offset = r.u64();
         long count = Math.min(Integer.toUnsignedLong(r.u32()), MAX_DATA);
+        s.delegations.read((int) r.node);
         chain.skipWritable(OUT_HEADER);
         list.clear();
         if (chain.scatter(count, list) > 0) {
@@ -208,7 +210,9 @@ final class FuseFiles {
 
     /** Replies with the lookup of a listed file, if the guest could keep that. */
     private static boolean lookUpAhead(FuseSession s, int parent, DirectoryEntry listed) {
-        if (listed.type() != DT_REG || !s.cache.retainsFilesOf(parent)) {
+        if (listed.type() != DT_REG
+                || !s.cache.retainsFilesOf(parent)
+                || s.delegations.isFresh(s.idOf(parent, listed.name()))) {
             return false;
         }
         try (Entry directory = s.find(parent);
@@ -216,7 +220,7 @@ final class FuseFiles {
             if (file.type() != FileStatus.REGULAR) {
                 return false;
             }
-            s.replyEntry(parent, listed.name(), file);
+            s.replyFound(parent, listed.name(), file);
             return true;
         } catch (ShareException | LinuxException e) {
             return false; // The guest's own lookup reports that.

@@ -111,6 +111,7 @@ final class FuseLocks {
                                 && s.ranges.lock(handle.target(), lock);
         if (granted) {
             s.cache.locked();
+            s.delegations.suspend();
         }
         return granted;
     }

@@ -30,11 +30,7 @@ final class FuseNames {
     static void lookUp(FuseSession s, int parent, String name) {
         try (Entry directory = s.find(parent);
                 Entry entry = s.locator.childIfAny(directory, name)) {
-            if (entry == null) {
-                s.replyAbsent(parent);
-            } else {
-                s.replyEntry(parent, name, entry);
-            }
+            s.replyFound(parent, name, entry);
         } catch (LinuxException e) {
             // The parent is not a directory.
             throw e.errno() == ELOOP || e.errno() == ENOTDIR ? new ShareException(ESTALE) : e;
@@ -118,6 +114,8 @@ final class FuseNames {
         int flags = hasFlags ? (int) r.u64() : 0;
         String name = r.name();
         String newName = r.name();
+        s.delegations.beforeRename(
+                s.idOf(from, name), flags == FolderCalls.RENAME_EXCHANGE ? s.idOf(to, newName) : 0);
         FileStatus replaced;
         try (Entry source = s.toChange(from);
                 Entry target = s.toChange(to);

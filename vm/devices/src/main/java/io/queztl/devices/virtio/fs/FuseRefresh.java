@@ -32,6 +32,9 @@ final class FuseRefresh {
     /** The handle of the agent's files; those of {@link Handles} begin with 1. */
     private static final long HANDLE = 0;
 
+    /** The name for which an agent waits if it knows {@link FuseRecall}. */
+    static final String RECALLING_NAME = "next-or-recall";
+
     private static final long FOREVER_SECONDS = Integer.MAX_VALUE;
 
     /** A wait ends after this time, in case it has a signal that {@link PendingSignal} misses. */
@@ -48,7 +51,8 @@ final class FuseRefresh {
     /** Whether a request is the agent's. RELEASE has no credentials. */
     static boolean isAgents(FuseRequest r) {
         return switch (r.opcode) {
-            case LOOKUP, GETATTR, GETXATTR, OPEN -> r.group == GROUP;
+            case LOOKUP, GETATTR, GETXATTR -> r.group == GROUP || r.group == FuseRecall.GROUP;
+            case OPEN -> r.group == GROUP;
             case FLUSH, RELEASE -> r.beginsWith(HANDLE);
             default -> false;
         };
@@ -56,6 +60,10 @@ final class FuseRefresh {
 
     /** Serves a request of the agent; returns false if it waits. */
     boolean serve(FuseSession s, FuseRequest r, DescriptorChain chain) {
+        if (r.group == FuseRecall.GROUP) {
+            s.recall.serve(s, r);
+            return true;
+        }
         switch (r.opcode) {
             case LOOKUP -> {
                 if (r.node == DIRECTORY_ID) {
@@ -88,7 +96,15 @@ final class FuseRefresh {
         if (waiter != null) {
             throw new ShareException(EBUSY); // There is another agent.
         }
+        s.delegations.setRecallable(r.name().equals(RECALLING_NAME));
+        s.recall.finish(s);
+        if (outdated.takeManyRecalls()) {
+            throw new ShareException(FuseRecall.DROP_UNUSED);
+        }
         int id = outdated.next();
+        if (id < 0) {
+            throw new ShareException(s.recall.begin(s, -id) ? FuseRecall.RECALL : ENOENT);
+        }
         if (id == 0) {
             waiter = new Held(HeldChain.aside(chain, OUT_HEADER), r.queue, r.unique, 0);
             waitingSince = System.nanoTime();

@@ -59,6 +59,21 @@ final class FuseReply {
         return this;
     }
 
+    FuseReply bytes(byte[] more) {
+        buffer.put(more);
+        return this;
+    }
+
+    /** Returns a copy of the results from an offset on. */
+    byte[] from(int offset) {
+        return Arrays.copyOfRange(bytes, OUT_HEADER + offset, buffer.position());
+    }
+
+    /** Replaces a 64-bit result. */
+    void replace(int offset, long value) {
+        buffer.putLong(OUT_HEADER + offset, value);
+    }
+
     /** Writes it to a chain that has room for a header, or has skipped that and holds data. */
     void writeTo(DescriptorChain chain) {
         if (chain.written() > 0) {

@@ -18,7 +18,7 @@ final class FuseRequest {
     private static final int MAX_ARGUMENTS = FuseLayout.MAX_XATTR + 512;
 
     private static final int WRITE_ARGUMENTS = 40;
-    private static final int MAX_NAME = 255;
+    static final int MAX_NAME = 255;
 
     private final byte[] bytes = new byte[MAX_ARGUMENTS];
     private final ByteBuffer buffer = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);

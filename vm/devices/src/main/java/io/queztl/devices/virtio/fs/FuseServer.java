@@ -25,7 +25,7 @@ final class FuseServer {
         AWAITS_LOCK,
         /** It is the agent's, and waits for outdated files. */
         AWAITS_CHANGE,
-        /** It is the agent's, and its reply waits for nothing. */
+        /** It is the agent's or grants a delegation, and its reply waits for nothing. */
         URGENT,
         /** A refresh may need its reply, which waits only for leases. */
         DATA,
@@ -63,6 +63,7 @@ final class FuseServer {
 
     private final Share share;
     private final Leases leases;
+    private final InputGate gate;
     private final FuseRequest request = new FuseRequest();
 
     /**
@@ -70,11 +71,12 @@ final class FuseServer {
      */
     FuseServer(Share share, InputGate gate, Runnable wakeAgent) {
         this.share = share;
+        this.gate = gate;
         leases = new Leases(gate);
         outdated = new OutdatedFiles(gate, wakeAgent);
         refresh = new FuseRefresh(outdated);
         watch = new FolderWatch(leases, outdated);
-        session = new FuseSession(share, reply, leases, watch, outdated);
+        session = new FuseSession(share, reply, leases, watch, outdated, gate);
         gate.addCheck(() -> {
             if (leases.areInUse() || watch.hasFiles()) {
                 watch.poll();
@@ -122,24 +124,30 @@ final class FuseServer {
             throw new MalformedRingException("a request without room for its reply");
         }
         reply.begin(request.unique);
+
         boolean agents = FuseRefresh.isAgents(request);
+        boolean passed = false;
         try {
             if (agents) {
                 if (!refresh.serve(session, request, chain)) {
                     return Served.AWAITS_CHANGE;
                 }
             } else if (request.opcode != SETLK && request.opcode != SETLKW) {
-                perform(session, request, chain, list);
+                passed = perform(session, request, chain, list);
             } else if (!locks.set(session, request, chain)) {
                 return Served.AWAITS_LOCK;
             }
         } catch (ShareException e) {
             reply.error(e.errno());
+            if (e.errno() == ESTALE && !agents) {
+                session.delegations.suspend();
+            }
         } catch (LinuxException e) {
             reply.error(e.errno());
         }
         reply.writeTo(chain);
-        if (agents) {
+
+        if (agents || passed) {
             return Served.URGENT;
         }
         return switch (request.opcode) {
@@ -163,13 +171,15 @@ final class FuseServer {
         }
     }
 
-    private void perform(FuseSession s, FuseRequest r, DescriptorChain chain, ScatterList list) {
+    /** Returns whether the reply has passed the gate already. */
+    private boolean perform(FuseSession s, FuseRequest r, DescriptorChain chain, ScatterList list) {
         if (!s.cache.beginRequest() && r.opcode == OPEN) {
             throw new ShareException(ESTALE); // Linux looks the whole path up again.
         }
         if (FuseReplay.serve(s, r)) {
-            return;
+            return false;
         }
+        s.delegations.begin();
         boolean succeeded = false;
         try {
             dispatch(s, r, chain, list);
@@ -177,6 +187,7 @@ final class FuseServer {
         } finally {
             watch.endRequest(succeeded);
         }
+        return s.delegations.commit(reply);
     }
 
     private void dispatch(FuseSession s, FuseRequest r, DescriptorChain chain, ScatterList list) {
@@ -238,6 +249,6 @@ final class FuseServer {
     /** Forgets the guest's nodes, and closes its files. Its waiters find their handles gone. */
     void reset() {
         session.close();
-        session = new FuseSession(share, reply, leases, watch, outdated);
+        session = new FuseSession(share, reply, leases, watch, outdated, gate);
     }
 }

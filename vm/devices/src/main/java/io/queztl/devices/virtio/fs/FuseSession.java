@@ -3,16 +3,19 @@ package io.queztl.devices.virtio.fs;
 import static io.queztl.devices.share.Errno.*;
 
 import io.queztl.devices.share.GuestAcls.Inheritance;
+import io.queztl.devices.share.InputGate;
 import io.queztl.devices.share.Notes;
 import io.queztl.devices.share.PathTree;
 import io.queztl.devices.share.RangeLocks;
 import io.queztl.devices.share.Share;
+import io.queztl.devices.virtio.fs.VirtioFsState.Delegation;
 import io.queztl.linux.FileStatus;
 import io.queztl.linux.HostFolder.Entry;
 import io.queztl.linux.HostFolder.Inode;
 import io.queztl.linux.HostFolder.OpenFile;
 import io.queztl.linux.Inotify;
 import io.queztl.linux.LinuxException;
+import org.jspecify.annotations.Nullable;
 
 /** The guest's state for one mount. */
 final class FuseSession {
@@ -29,6 +32,8 @@ final class FuseSession {
     final Locator locator;
     final GuestCache cache;
     final OpenFiles openFiles;
+    final Delegations delegations;
+    final FuseRecall recall = new FuseRecall();
 
     /** The flags of the reply to INIT; 0 in the state of an earlier version. */
     int flags;
@@ -38,12 +43,14 @@ final class FuseSession {
             FuseReply reply,
             Leases leases,
             FolderWatch watch,
-            OutdatedFiles outdated) {
+            OutdatedFiles outdated,
+            InputGate gate) {
         this.share = share;
         this.reply = reply;
         ranges = new RangeLocks(share);
         locator = new Locator(share, nodes, handles);
         cache = new GuestCache(share, nodes, handles, locator, leases, watch);
+        delegations = new Delegations(watch, outdated, gate);
         openFiles = new OpenFiles(share, nodes, watch, outdated);
     }
 
@@ -145,6 +152,31 @@ final class FuseSession {
         return replyEntry(locator.place(directory, name, status), file, status);
     }
 
+    /** Replies to the lookup of a name, which has a file or none. */
+    void replyFound(int directory, String name, @Nullable Entry file) {
+        int known = idOf(directory, name);
+        Delegation before = new Delegation(known, nodes.id(directory), name);
+        if (file == null) {
+            delegations.lookedUp(before, false);
+            replyAbsent(directory);
+            return;
+        }
+        nodes.checkRoom();
+        FileStatus status = file.status();
+        int node = replyEntry(locator.place(directory, name, status), file, status);
+        delegations.lookedUp(before, nodes.id(node) == known);
+        if (cache.mayDelegate(node, status)) {
+            delegations.offer(
+                    new Delegation(nodes.id(node), nodes.id(directory), name), file, status, reply);
+        }
+    }
+
+    /** The ID by which the guest knows a name; 0 if it has none. */
+    int idOf(int directory, String name) {
+        int node = tree.find(directory, name);
+        return node < 0 ? 0 : nodes.id(node);
+    }
+
     /** Like {@link #replyEntry(int, String, Inode)}, for a file that the guest has just created. */
     int replyNew(int directory, String name, Inode file) {
         FileStatus status = file.status();
@@ -178,7 +210,7 @@ final class FuseSession {
     }
 
     /** Replies that a directory has no such name. */
-    void replyAbsent(int directory) {
+    private void replyAbsent(int directory) {
         if (cache.leaseAbsence(directory)) {
             reply.zeros(32).u32(Leases.NANOS).zeros(92);
         } else {
@@ -198,6 +230,8 @@ final class FuseSession {
             }
             share.notes().deleted(status);
         }
+        delegations.lookedUp(
+                new Delegation(idOf(directory, name), nodes.id(directory), name), false);
         tree.removed(directory, name);
     }
 
@@ -209,6 +243,7 @@ final class FuseSession {
                 node -> {
                     locator.forget(node);
                     cache.forgotten(node, (int) id);
+                    delegations.end((int) id);
                 });
     }
 
@@ -221,6 +256,9 @@ final class FuseSession {
         FileStatus status = file.status();
         boolean leased = cache.leaseAttributes(node, status);
         reply.u64(0).u32(leased ? Leases.NANOS : 0).u32(0);
+        if ((leased || !beforeRead) && cache.mayDelegate(node, status)) {
+            delegations.offerAttributes(nodes.id(node));
+        }
         replyStatus(node, file, status, beforeRead && !leased);
     }
 

@@ -170,6 +170,7 @@ final class GuestCache {
     void locked() {
         locks++;
         leases.locked();
+        watch.recallOpened();
     }
 
     /** Whether the guest may remember that a name does not exist. */
@@ -200,6 +201,18 @@ final class GuestCache {
                 && status.links() == 1
                 && !(handles.stamp(node) instanceof CacheStamp stamp && stamp.isDue(locks, changes))
                 && leases.grant(nodes.tree.name(node), true, changes);
+    }
+
+    /** Whether a watch of a file would notice all that makes its name or attributes outdated. */
+    boolean mayDelegate(int node, FileStatus status) {
+        return enabled
+                && status.type() == FileStatus.REGULAR
+                && status.links() == 1
+                && !status.changedRecently()
+                && !share.isOnOtherMount(status)
+                && nodes.count() <= MOST_RETAINED
+                && !(handles.stamp(node) instanceof CacheStamp stamp
+                        && stamp.isDue(locks, changes));
     }
 
     /**

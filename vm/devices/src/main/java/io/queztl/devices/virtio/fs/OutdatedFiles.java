@@ -14,6 +14,8 @@ final class OutdatedFiles implements InputGate.Refresh {
     /** How long input waits for an agent that makes no progress. */
     private static final long PATIENCE_NANOS = 2_000_000_000;
 
+    private static final int MANY_RECALLS = 128;
+
     private final InputGate gate;
     private final Runnable wake;
     private final SequencedSet<Integer> waiting = new LinkedHashSet<>();
@@ -21,6 +23,7 @@ final class OutdatedFiles implements InputGate.Refresh {
     private long waitingSince;
     private long roundSince;
     private boolean inRound;
+    private boolean manyRecalls;
     private boolean requested;
     private boolean hasAgent;
     private boolean awaited;
@@ -44,10 +47,33 @@ final class OutdatedFiles implements InputGate.Refresh {
         return first;
     }
 
-    /** A file is no longer open. */
+    /** Returns what stands here for the recall of one of the {@link Delegations}. */
+    static int recallOf(int id) {
+        return -id;
+    }
+
+    synchronized boolean has(int id) {
+        return waiting.contains(id) || round.contains(id);
+    }
+
+    /** Whether there is an agent, and it has nothing to do. */
+    synchronized boolean isIdle() {
+        return hasAgent && !inRound && waiting.isEmpty();
+    }
+
+    /** True once for a round whose recalls would take longer than dropping all unused names. */
+    synchronized boolean takeManyRecalls() {
+        boolean many = manyRecalls;
+        manyRecalls = false;
+        return many;
+    }
+
+    /** A file is no longer open, or no longer delegated. */
     synchronized void remove(int id) {
         waiting.remove(id);
-        round.remove(id);
+        if (round.remove(id) && id < 0) {
+            awaited = false; // The agent is dropping names.
+        }
     }
 
     /** The guest's mount has ended. */
@@ -85,6 +111,7 @@ final class OutdatedFiles implements InputGate.Refresh {
             if (round.isEmpty()) {
                 if (requested) {
                     round.addAll(waiting);
+                    manyRecalls = round.stream().filter(each -> each < 0).count() > MANY_RECALLS;
                     roundSince = waitingSince;
                     waiting.clear();
                     requested = false;

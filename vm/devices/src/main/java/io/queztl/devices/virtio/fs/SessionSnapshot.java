@@ -138,7 +138,8 @@ final class SessionSnapshot {
                 s.cache.leases.areInUse(),
                 s.flags,
                 agent,
-                withheld);
+                withheld,
+                s.delegations.state());
     }
 
     private static VirtioFsState.@Nullable Folder folder(FuseSession s) {
@@ -188,6 +189,14 @@ final class SessionSnapshot {
             }
         }
         s.handles.all().forEach(s.openFiles::reopened);
+        for (VirtioFsState.Delegation each :
+                Objects.requireNonNullElse(
+                        state.delegations(), List.<VirtioFsState.Delegation>of())) {
+            if (!s.nodes.has(each.node()) || each.name().length() > FuseRequest.MAX_NAME) {
+                throw new IllegalArgumentException("a delegated file is invalid");
+            }
+            s.delegations.restore(each);
+        }
         lost.values().forEach(s.share::warnOfLostLock);
     }
 

@@ -23,6 +23,7 @@ import org.jspecify.annotations.Nullable;
  * @param flags those of the reply to INIT; 0 in the state of an earlier version
  * @param agent its agent's request that waits for outdated files, or null
  * @param withheld its requests whose replies wait for that agent, oldest first
+ * @param delegations null in the state of an earlier version
  */
 public record VirtioFsState(
         VirtioDeviceState common,
@@ -36,7 +37,14 @@ public record VirtioFsState(
         boolean leased,
         int flags,
         @Nullable Held agent,
-        @Nullable List<Held> withheld) {
+        @Nullable List<Held> withheld,
+        @Nullable List<Delegation> delegations) {
+    /**
+     * A name that the guest may use without asking, with the node IDs of its file and its
+     * directory.
+     */
+    public record Delegation(int node, int directory, String name) {}
+
     /**
      * A request whose chain is not given back yet.
      *

@@ -120,6 +120,7 @@ class FuseConfinementTest extends FuseFixture {
                         s.leased(),
                         0,
                         null,
+                        null,
                         null));
         assertThat(readOnly.writable()).isFalse();
         assertThat(fs.state().files())
@@ -139,6 +140,7 @@ class FuseConfinementTest extends FuseFixture {
                                         null,
                                         false,
                                         0,
+                                        null,
                                         null,
                                         null)))
                 .isInstanceOf(IllegalArgumentException.class);

@@ -58,6 +58,7 @@ class FuseIdentityTest extends FuseFixture {
                         s.leased(),
                         s.flags(),
                         null,
+                        null,
                         null));
     }
 

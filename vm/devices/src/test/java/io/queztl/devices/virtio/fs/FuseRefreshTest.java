@@ -1,6 +1,7 @@
 package io.queztl.devices.virtio.fs;
 
 import static io.queztl.devices.share.Errno.ENOENT;
+import static io.queztl.devices.share.Errno.ESTALE;
 import static io.queztl.devices.virtio.fs.FuseLayout.*;
 import static java.nio.file.StandardOpenOption.APPEND;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -18,6 +19,9 @@ import org.junit.jupiter.api.Test;
 class FuseRefreshTest extends FuseFixture {
     /** The offset of {@code size} in {@code fuse_entry_out}. */
     private static final int SIZE = OUT_HEADER + 48;
+
+    /** That of {@code entry_valid}. */
+    private static final int NAME_SECONDS = OUT_HEADER + 16;
 
     private long node;
 
@@ -117,6 +121,57 @@ class FuseRefreshTest extends FuseFixture {
         assertRefreshed(8);
         submit(WAITER, next());
         assertThat(await(1).id()).isEqualTo(open);
+    }
+
+    private static byte[] nextOrRecall() {
+        return agents(message(LOOKUP, FuseRefresh.DIRECTORY_ID, FuseRefresh.RECALLING_NAME));
+    }
+
+    private ByteBuffer recalling(byte[] message) throws Exception {
+        ByteBuffer.wrap(message).order(ByteOrder.LITTLE_ENDIAN).putInt(28, FuseRecall.GROUP);
+        return send(message);
+    }
+
+    /** Returns for how many seconds a busy guest may keep the file. */
+    private long secondsWithAgent(byte[] wait) throws Exception {
+        submit(WAITER, wait);
+        for (int i = 0; i < GuestCache.REQUESTS_BEFORE_LEASES; i++) {
+            lookUp("file");
+        }
+        Thread.sleep(50); // A file that has just changed is not delegated.
+        return ok(LOOKUP, ROOT_ID, "file").getLong(NAME_SECONDS);
+    }
+
+    @Test
+    void agentOfAnEarlierVersion_getsNoDelegation() throws Exception {
+        assertThat(secondsWithAgent(next())).isZero();
+    }
+
+    @Test
+    void delegatedFileGetsALinkElsewhere_isRecalledBeforeAnyInput() throws Exception {
+        assertThat(secondsWithAgent(nextOrRecall())).isEqualTo(Delegations.SECONDS);
+        Files.createLink(temporary.resolve("link"), shared.resolve("file"));
+        assertThat(admitsInput()).isFalse();
+        assertThat(awaitWaiter()).isEqualTo(ENOENT);
+        assertThat(-send(nextOrRecall()).getInt(4)).isEqualTo(FuseRecall.RECALL);
+        assertThat(-recalling(message(FuseLayout.GETATTR, node, 0, 0, 0L)).getInt(4))
+                .isEqualTo(ESTALE);
+        ByteBuffer found = recalling(message(LOOKUP, ROOT_ID, "file"));
+        assertThat(found.getLong(OUT_HEADER)).isEqualTo(node);
+        assertThat(found.getLong(NAME_SECONDS)).isZero();
+        assertThat(admitsInput()).isFalse();
+        agentWaits();
+        assertThat(admitsInput()).isTrue();
+    }
+
+    @Test
+    void renameOfADelegatedFile_succeedsAfterOneMoreLookup() throws Exception {
+        assertThat(secondsWithAgent(nextOrRecall())).isPositive();
+        assertThat(errno(FuseLayout.RENAME, ROOT_ID, (long) ROOT_ID, "file", "new"))
+                .isEqualTo(ESTALE);
+        assertThat(ok(LOOKUP, ROOT_ID, "file").getLong(NAME_SECONDS)).isZero();
+        ok(FuseLayout.RENAME, ROOT_ID, (long) ROOT_ID, "file", "new");
+        assertThat(((VirtioFs) device).state().delegations()).isEmpty();
     }
 
     @Test
