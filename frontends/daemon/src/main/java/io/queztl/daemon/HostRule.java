@@ -67,7 +67,7 @@ final class HostRule {
     private static CommandException denied(String what) {
         return new CommandException(
                 ErrorCode.DENIED,
-                "only an admin can use %s; ask one, or see docs/use/remote.md.".formatted(what));
+                "only an admin can use %s; ask an admin to run this command.".formatted(what));
     }
 
     /** Checks a VM that is to be created. */
