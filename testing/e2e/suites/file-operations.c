@@ -35,6 +35,18 @@ static int describe_name(const char *path) {
     return sprintf(text, "%o %d %ld", status.st_mode, (int) status.st_nlink, (long) status.st_size);
 }
 
+/* During a rename, Linux cannot follow a directory that another machine has moved to a new parent
+ * (docs/reference/shares.md). Any other lookup does. */
+static int move(const char *from, const char *to) {
+    struct stat source = {0}, target = {0};
+    if (rename(from, to) == 0) return 0;
+    if (errno != ESTALE) return -1;
+    stat(from, &source);
+    stat(to, &target);
+    errno = ESTALE;
+    return S_ISDIR(source.st_mode) || S_ISDIR(target.st_mode) ? rename(from, to) : -1;
+}
+
 static int list(const char *path) {
     struct dirent **names;
     int count = scandir(path, &names, 0, alphasort);
@@ -98,7 +110,7 @@ static int perform(const char *what, const char *path, const char *word) {
     if (!strcmp(what, "rmdir")) return rmdir(path);
     if (!strcmp(what, "stat")) return describe_name(path);
     if (!strcmp(what, "list")) return list(path);
-    if (!strcmp(what, "rename")) return rename(path, word);
+    if (!strcmp(what, "rename")) return move(path, word);
     if (!strcmp(what, "link")) return link(path, word);
     if (!strcmp(what, "unlink")) return unlink(path);
     if (!strcmp(what, "write")) return put(path, O_TRUNC, word);
