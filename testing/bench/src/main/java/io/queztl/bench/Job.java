@@ -27,11 +27,13 @@ record Job(String name, String summary, JobImage image) {
                     new Job("unpack", "unpacks a source tree into a bound folder"),
                     new Job("unpack-root", "the same on the root disk"),
                     new Job("unpack-volume", "the same on an anonymous volume"),
+                    new Job("unpack-disk", "the same on a disk volume"),
                     new Job("etcd", "etcd starts on a volume, and stores a key", JobImage.SERVERS),
                     new Job(
                             "mariadb",
                             "MariaDB initialises a volume, starts, and fills a table",
                             JobImage.SERVERS),
+                    new Job("mariadb-disk", "the same on a disk volume", JobImage.SERVERS),
                     new Job(
                             "rabbitmq",
                             "RabbitMQ starts on a volume, and delivers a message",
@@ -47,7 +49,7 @@ record Job(String name, String summary, JobImage image) {
 
     /** Whether it counts in the mean. */
     boolean isTypical() {
-        return !name.endsWith(ON_ROOT);
+        return !name.endsWith(ON_ROOT) && !name.endsWith("-disk");
     }
 
     /** Returns the name of its shell function with a prefix. */

@@ -49,8 +49,13 @@ final class JobBench {
             runWarm(jobs);
             boolean podman = engines.stream().anyMatch(each -> each.name().equals("podman"));
             closeEngines();
-            if (options.cold()) {
-                runCold(jobs.stream().filter(Job::isTypical).toList(), podman);
+            List<Job> cold =
+                    jobs.stream()
+                            .filter(job ->
+                                    job.isTypical() && options.cold().matcher(job.name()).find())
+                            .toList();
+            if (!cold.isEmpty()) {
+                runCold(cold, podman);
             }
             return report;
         } finally {

@@ -139,6 +139,9 @@ final class JobReport {
         Map<String, Double> toPodman = new LinkedHashMap<>();
         Map<String, Double> toWarm = new LinkedHashMap<>();
         for (String job : jobs.stream().filter(Job::isTypical).map(Job::name).toList()) {
+            if (!coldSeconds.containsKey(new Cell(job, QUEZTL))) {
+                continue;
+            }
             double own = median(coldSeconds, job, QUEZTL);
             double load = median(loadSeconds, job, QUEZTL);
             double other = median(coldSeconds, job, PODMAN);
@@ -163,7 +166,7 @@ final class JobReport {
     private static String onRootDisk(Job job) {
         return job.name().equals("postgres-volume")
                 ? "postgres"
-                : job.name().replace("-volume", "") + Job.ON_ROOT;
+                : job.name().replaceFirst("-(volume|disk)", "") + Job.ON_ROOT;
     }
 
     private static String number(double value, int width) {

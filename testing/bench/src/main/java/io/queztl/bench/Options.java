@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * @param gpu measure the GPU's simulator instead
  * @param dsm measure page faults between nodes instead
  * @param jobs measure whole jobs through the docker client instead
- * @param cold measure each of those on a new installation, too
+ * @param cold which of those to measure on a new installation, too
  * @param soakMinutes how long to repeat the suite under Queztl; 0 to compare instead
  * @param verbose print what the guests print
  */
@@ -52,7 +52,7 @@ record Options(
         boolean gpu,
         boolean dsm,
         boolean jobs,
-        boolean cold,
+        Pattern cold,
         int soakMinutes,
         boolean verbose) {
     static final String USAGE =
@@ -65,6 +65,7 @@ record Options(
               --jobs            whole jobs through the docker client, from the command to its end,
                                 beside podman and gVisor; warm, and on a new installation
               --warm-jobs       only the warm ones, which takes a fraction of the time
+              --cold-only REGEX on a new installation, only the jobs whose names it matches
               --large           only the large programs: compilers, runtimes and servers, each once
                                 from a cold start
               --small           only the small programs, which are warmed up, and the boots
@@ -118,14 +119,15 @@ record Options(
         boolean gpu = false;
         boolean dsm = false;
         boolean jobs = false;
-        boolean cold = true;
+        Pattern cold = Pattern.compile("");
         int soak = 0;
         boolean verbose = false;
         List<String> left = new ArrayList<>(arguments);
         while (!left.isEmpty()) {
             String option = left.removeFirst();
             switch (option) {
-                case "--only" -> only = pattern(value(option, left));
+                case "--only" -> only = pattern(option, value(option, left));
+                case "--cold-only" -> cold = pattern(option, value(option, left));
                 case "--io" -> io = true;
                 case "--rbd" -> rbd = true;
                 case "--restore" -> restore = true;
@@ -136,7 +138,7 @@ record Options(
                 case "--jobs" -> jobs = true;
                 case "--warm-jobs" -> {
                     jobs = true;
-                    cold = false;
+                    cold = Pattern.compile("^$");
                 }
                 case "--quick" -> quick = true;
                 case "--repeats" -> repeats = number(option, value(option, left));
@@ -221,12 +223,12 @@ record Options(
         return Integer.parseInt(text);
     }
 
-    private static Pattern pattern(String text) {
+    private static Pattern pattern(String option, String text) {
         try {
             return Pattern.compile(text);
         } catch (PatternSyntaxException e) {
             throw new IllegalArgumentException(
-                    "--only: %s: %s".formatted(text, e.getDescription()), e);
+                    "%s: %s: %s".formatted(option, text, e.getDescription()), e);
         }
     }
 }
