@@ -13,6 +13,7 @@ import io.queztl.base.files.MemoryPromise;
 import io.queztl.base.process.OpenJars;
 import io.queztl.base.process.Privileges;
 import io.queztl.base.process.ShutdownHook;
+import io.queztl.devices.virtio.fs.VirtioFs;
 import io.queztl.linux.Log;
 import io.queztl.linux.Reasons;
 import io.queztl.machine.memory.RamFile;
@@ -303,10 +304,15 @@ final class GuestRun {
         if (spec.guest() instanceof Guest.Image
                 && spec.devices(DiskConfig.class).isEmpty()
                 && built.config().devices(ShareConfig.class).stream()
-                        .noneMatch(ShareConfig::writable)
+                        .allMatch(share -> !share.writable() || isWrittenBack(share))
                 && lock.vm().isDisposable()) {
             vm.switchOff();
         }
+    }
+
+    private boolean isWrittenBack(ShareConfig share) {
+        return vm.devices(VirtioFs.class).stream()
+                .anyMatch(device -> device.tag().equals(share.tag()) && device.isWrittenBack());
     }
 
     /** Reports a command that failed to start, and lets the boot cache finish writing. */

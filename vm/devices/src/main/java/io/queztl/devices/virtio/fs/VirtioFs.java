@@ -393,6 +393,20 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
         });
     }
 
+    /**
+     * Whether the host is certain to have all that the guest has written, also through mappings.
+     */
+    public boolean isWrittenBack() {
+        if (!serving.tryLock()) {
+            return false;
+        }
+        try {
+            return server.session.handles.all().stream().allMatch(handle -> handle.access == 0);
+        } finally {
+            serving.unlock();
+        }
+    }
+
     /** Why its {@link #state} would lack data that the guest has; null if it would not. */
     public @Nullable String migrationObstacle() {
         if (!serving.tryLock()) {

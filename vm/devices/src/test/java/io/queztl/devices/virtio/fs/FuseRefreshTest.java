@@ -175,6 +175,15 @@ class FuseRefreshTest extends FuseFixture {
     }
 
     @Test
+    void fileThatIsOpenForWriting_mayNotBeWrittenBack() throws Exception {
+        long handle = ok(OPEN, node, O_RDWR, 0).getLong();
+        assertThat(((VirtioFs) device).isWrittenBack()).isFalse();
+        ok(RELEASE, node, handle);
+        ((VirtioFs) device).state(); // waits for the worker
+        assertThat(((VirtioFs) device).isWrittenBack()).isTrue();
+    }
+
+    @Test
     void ownWritesAndWritesToClosedFiles_needNoRefresh() throws Exception {
         submit(WAITER, next());
         long handle = ok(OPEN, node, O_RDWR, 0).getLong();
