@@ -105,6 +105,8 @@ long mkfs.exfat exfatprogs
 long clpeak clpeak
 long hashcat hashcat
 long piglit piglit
+long g++ g++
+long syslinux syslinux
 long /usr/lib/x86_64-linux-gnu/libucp.so.0 libucx0
 long /usr/lib/x86_64-linux-gnu/qemu/block-rbd.so qemu-block-extra
 TOOLS
@@ -242,4 +244,7 @@ find_missing
 if [[ $groups == *' rest '* ]] && ! unpack_promtool; then
     echo "dev: cannot download promtool (see target/prometheus/log); run 'apt-get update'." >&2
     exit 1
+fi
+if [[ $groups == *' long '* ]]; then
+    scripts/bochs.sh >/dev/null
 fi

@@ -10,18 +10,8 @@ set -eu
 here=$(cd "$(dirname "$0")/.." && pwd)
 folder=${XDG_CACHE_HOME:-$HOME/.cache}/queztl/emulated-java
 home=$folder/arm64/usr/lib/jvm/java-25-openjdk-arm64
-
-# Runs apt-get for an empty system of architecture $1, in the current folder.
-private_apt() {
-    architecture=$1
-    shift
-    mkdir -p lists/partial archives/partial
-    : >status
-    timeout 1200 apt-get -q -o "Dir::State=$PWD" -o "Dir::State::status=$PWD/status" -o "Dir::Cache=$PWD" \
-        -o "Dir::Etc::sourcelist=$here/testing/e2e/src/test/debian-13.sources" -o Dir::Etc::sourceparts=- \
-        -o "APT::Architecture=$architecture" -o "APT::Architectures=$architecture" \
-        -o Debug::NoLocking=1 -o APT::Sandbox::User=root -o Acquire::Languages=none "$@" >&2
-}
+# shellcheck source=scripts/debian-13.sh
+. "$here/scripts/debian-13.sh"
 
 # Unpacks package $2 of architecture $1, with what it depends on, into the folder $1.
 unpack() (

@@ -5,9 +5,11 @@
 #   scripts/kvm-bed.sh FOLDER     runs 'sh job.sh' in a copy of FOLDER there, with java on the PATH;
 #                                 prints what it prints, and ends with its status; a file disk.img
 #                                 in FOLDER is no part of the copy, but the disk /dev/vdc
+#   scripts/kvm-bed.sh --java     prints the folder of the machine's Java, which also runs outside
 #
 # If KVM_BED_QUEZTL is set to a command, such as ./queztl, that command runs the machine instead of
-# QEMU, on Queztl's own CPU with SVM. Other variables:
+# QEMU, on Queztl's own CPU with SVM. If KVM_BED_BOCHS is set to a CPU model of Bochs, such as
+# corei7_skylake_x, Bochs runs it, with Intel's VMX. Other variables:
 #
 #   KVM_BED_CPU       the machine's CPU model, for QEMU's -cpu or Queztl's --cpu
 #   KVM_BED_QEMU      more arguments for QEMU
@@ -17,11 +19,14 @@
 # The machine is built on first use, in target/kvm-bed, from packages that apt-get fetches and this
 # JDK. Root is not needed.
 set -eu
-[ $# = 1 ] && [ -f "$1/job.sh" ] || {
+if [ "$*" = --java ]; then
+    job=
+elif [ $# = 1 ] && [ -f "$1/job.sh" ]; then
+    job=$(cd "$1" && pwd)
+else
     echo "usage: scripts/kvm-bed.sh FOLDER, with a job.sh in it" >&2
     exit 2
-}
-job=$(cd "$1" && pwd)
+fi
 cd "$(dirname "$0")/.."
 . scripts/jdk.sh
 . scripts/debian-kernel.sh
@@ -45,6 +50,7 @@ first_program() {
 B=/bin/busybox
 $B mount -t proc p /proc; $B mount -t sysfs s /sys; $B mount -t devtmpfs d /dev
 for m in /lib/*.ko; do $B insmod $m; done
+[ ! -f /ide-disks ] || . /ide-disks
 $B mount -t ext4 -o ro /dev/vda /mnt || $B poweroff -f
 for d in job tmp run root; do $B mount -t tmpfs t /mnt/$d; done
 for d in dev proc sys; do $B mount --move /$d /mnt/$d; done
@@ -52,6 +58,7 @@ $B ip link set lo up
 $B tar xf /mnt/dev/vdb -C /mnt/job
 PATH=/bin:/jre/bin HOME=/root $B chroot /mnt /bin/sh -c 'cd /job; for m in .modules/*.ko; do [ ! -f $m ] || insmod $m; done
 sh job.sh 2>&1; echo "kvm-bed: status $?"'
+$B stty -echo # waits until all is printed
 $B poweroff -f
 INIT
 }
@@ -84,7 +91,7 @@ make_bed() {
     for package in "$work"/debs/*.deb; do dpkg-deb -x "$package" "$work/d"; done
     kernel=$(kernel_file "$work/d")
     cp "$kernel" "$bed/vmlinuz"
-    rm -rf "$bed/root.img" "$bed/modules"
+    rm -rf "$bed/root.img" "$bed/modules" "$bed/jre"
     mv "$work"/d/lib/modules/* "$bed/modules"
     find "$bed/modules" -name '*.ko.xz' -exec xz -df {} +
     (
@@ -112,6 +119,7 @@ make_bed() {
             java.base,java.desktop,java.logging,java.management,java.net.http,java.xml,jdk.jfr,jdk.management,jdk.unsupported
     )
     mke2fs -q -t ext4 -O ^has_journal -m 0 -d "$work/root" "$bed/root.img" 256M
+    mv "$work/root/jre" "$bed/jre"
     rm -rf "$work"
 }
 
@@ -124,6 +132,11 @@ if [ "$(cat "$bed/made" 2>/dev/null)" != "$made" ]; then
         exit 125
     }
     echo "$made" >"$bed/made"
+fi
+
+if [ -z "$job" ]; then
+    echo "$bed/jre"
+    exit
 fi
 
 rm -rf "$bed/more"
@@ -157,7 +170,79 @@ run_qemu() {
         -kernel "$bed/vmlinuz" -initrd "$bed/initrd" -append "$append"
 }
 
-if [ -n "${KVM_BED_QUEZTL:-}" ]; then machine=run_queztl; else machine=run_qemu; fi
-$machine </dev/null | sed -u 's/\r$//' | tee "$bed/output"
+# Bochs loads no kernel and has no VirtIO, so this writes boot.img, with SYSLINUX and other drivers.
+# $1 has more options for the kernel.
+make_boot_disk() {
+    mkdir ini
+    (
+        cd ini
+        cpio -i --quiet <"$bed/initrd"
+        rm lib/*
+        loaded=
+        for module in ata_piix sd_mod kvm-intel; do add_module "$module" lib; done
+        cat >ide-disks <<'DISKS'
+for disk in vda=0:0:1:0 vdb=1:0:0:0 ${more_disks:-}; do
+    for try in $($B seq 100); do
+        name=$($B ls /sys/bus/scsi/devices/${disk#*=}/block 2>/dev/null) &&
+            $B head -c 1 /dev/$name >/dev/null 2>&1 && break
+        $B sleep 0.1
+    done
+    $B ln -s $name /dev/${disk%=*}
+done
+DISKS
+        find . | cpio -o -H newc --quiet >../initrd
+    )
+    echo "default vmlinuz initrd=initrd $1 ${append#console=* }" >syslinux.cfg
+    mformat -i boot.img -C -t 128 -h 16 -s 63 ::
+    mcopy -i boot.img "$bed/vmlinuz" initrd syslinux.cfg ::
+    syslinux --install boot.img
+}
+
+# docs/inside/accelerators.md explains these settings.
+run_bochs() {
+    bochs=$(scripts/bochs.sh)
+    rm -rf "$bed/bochs" "$bed"/*.lock
+    mkdir "$bed/bochs"
+    cd "$bed/bochs"
+    kilohertz=500000
+    options="console=ttyS0,115200 reboot=triple tsc_early_khz=$kilohertz"
+    truncate -s '>1M' ../job.tar # a disk needs a whole cylinder
+    echo '0x1a0 0 0 1 0 0 0 0' >msrs # IA32_MISC_ENABLE, with fast strings
+    cat >bochsrc <<SETTINGS
+romimage: file="$bochs/bios.bin", options=fastboot
+vgaromimage: file="$bochs/vgabios.bin"
+cpu: model=$KVM_BED_BOCHS, ips=${kilohertz}000, reset_on_triple_fault=0, msrs=msrs
+memory: guest=2040, host=2040
+clock: sync=none, time0=utc
+pci: enabled=1, chipset=i440fx
+ata0-master: type=disk, path=boot.img
+ata0-slave: type=disk, path=../root.img
+ata1: enabled=1, ioaddr1=0x170, ioaddr2=0x370, irq=15
+ata1-master: type=disk, path=../job.tar
+boot: disk
+com1: enabled=1, mode=file, dev=/dev/fd/3
+speaker: enabled=0
+info: action=ignore
+error: action=ignore
+panic: action=fatal
+SETTINGS
+    if [ -f "$job/disk.img" ]; then
+        ln -s "$job/disk.img" disk.img
+        echo 'ata1-slave: type=disk, path=disk.img' >>bochsrc
+        options="$options more_disks=vdc=1:0:1:0"
+    fi
+    make_boot_disk "$options"
+    # Its RAM gets huge pages. Its status is 1 after a power-off, too.
+    GLIBC_TUNABLES=glibc.malloc.hugetlb=1 timeout --foreground -s KILL 7200 \
+        "$bochs/bochs" -q -f bochsrc 3>&1 >log 2>&1 || grep -q 'soft power off' log || tail -n 40 log >&2
+}
+
+if [ -n "${KVM_BED_BOCHS:-}" ]; then
+    run_bochs
+elif [ -n "${KVM_BED_QUEZTL:-}" ]; then
+    run_queztl
+else
+    run_qemu
+fi </dev/null | sed -u 's/\r$//' | tee "$bed/output"
 status=$(sed -n 's/^kvm-bed: status //p' "$bed/output" | tail -n 1)
 exit "${status:-125}"

@@ -13,13 +13,16 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /**
- * Runs Java in the machine of {@code scripts/kvm-bed.sh}, whose CPU QEMU emulates and which has a
- * KVM of its own.
+ * Runs Java in the machine of {@code scripts/kvm-bed.sh}, whose CPU is emulated and which has a KVM
+ * of its own.
  */
 public final class KvmBed {
     /** A CPU for QEMU, which would let guests enable AVX behind KVM's back. */
     public static final String QEMU_WITHOUT_XSAVE =
             "max,+svm,+npt,-xsave,-xsaveopt,-xgetbv1,-avx,-avx2,-fma,-f16c,-vaes,-pku,-mpx";
+
+    /** Models of Bochs, for {@link #onBochs}. */
+    public static final String SKYLAKE = "corei7_skylake_x", ICE_LAKE = "corei7_icelake_u";
 
     private static final Path SCRIPT = Path.of("../../scripts/kvm-bed.sh").toAbsolutePath();
     private static final Path QEMU = Path.of("/usr/bin/qemu-system-x86_64");
@@ -56,6 +59,15 @@ public final class KvmBed {
     public KvmBed env(String name, String value) {
         environment.put(name, value);
         return this;
+    }
+
+    /** Runs the machine on a CPU model of Bochs, which has Intel's VMX and one core. */
+    public KvmBed onBochs(String model) {
+        for (String tool : List.of("g++", "make", "mformat", "syslinux")) {
+            Prerequisites.require(
+                    Files.isExecutable(Path.of("/usr/bin", tool)), tool + " is not installed");
+        }
+        return env("KVM_BED_BOCHS", model);
     }
 
     /** Gives it the folders or archives that hold these classes, with all that is in them. */
