@@ -28,6 +28,33 @@ final class KvmHost {
             part() { echo "== $1"; }
             """;
 
+    /**
+     * Trains an AOT cache for the package $1 with the Java that the script $0 names. The JVM
+     * accepts it only at the path of its training, so that is one which the machine can have too.
+     */
+    private static final String TRAIN =
+            """
+            place=$(mktemp -d /tmp/kvm-host.XXXXXX)
+            trap 'rm -rf "$place"' EXIT
+            cp -a "$1" "$place/package"
+            ln -s "$("$0" --java)" "$place/package/runtime"
+            cd "$place"
+            XDG_RUNTIME_DIR=$place XDG_DATA_HOME=$place QUEZTL_AOT=$place QUEZTL_ACCEL=software \\
+                timeout 600 package/queztl run --exec true
+            timeout 600 sh -c 'until [ -s *.aot ]; do sleep 1; done'
+            mv *.aot "$1/queztl.aot"
+            echo "$place" >"$1/place"
+            """;
+
+    private static final String USE_TRAINING =
+            """
+            if [ -e package/place ]; then
+                place=$(cat package/place)/package
+                mkdir -p $place; mount --bind package $place
+                export PATH=$place:$PATH QUEZTL_AOT= QUEZTL_JAVA_OPTIONS=-XX:TieredStopAtLevel=1
+            fi
+            """;
+
     private static final CacheFolder CACHE = CacheFolder.of(new Home(System.getenv()));
 
     private final Path job;
@@ -63,6 +90,21 @@ final class KvmHost {
         return host;
     }
 
+    /** Returns a host with Intel's VMX, on a CPU model of Bochs. */
+    static KvmHost onBochs(Path job, String model) throws Exception {
+        KvmHost host = new KvmHost(job).withBochsModel(model);
+        host.bed.env("KVM_BED_APPEND", "");
+        Path script = Launcher.ROOT.resolve("scripts/kvm-bed.sh");
+        Tool.run("sh", "-ec", TRAIN, script.toString(), job.resolve("package").toString());
+        return host;
+    }
+
+    /** Chooses the CPU for the next runs. */
+    KvmHost withBochsModel(String model) {
+        bed.onBochs(model);
+        return this;
+    }
+
     /**
      * Returns a host on QEMU with an IOMMU, VFIO, and the kernel that has drivers for real devices.
      *
@@ -95,7 +137,7 @@ final class KvmHost {
 
     /** Runs a script, and returns what it has printed after each {@code part NAME}. */
     Map<String, String> run(String script) throws Exception {
-        KvmBed.Result result = bed.script(PROLOGUE + script);
+        KvmBed.Result result = bed.script(PROLOGUE + USE_TRAINING + script);
         System.out.print(result.printed());
         assertThat(result.status()).as(result.printed()).isZero();
         Map<String, String> parts = new HashMap<>();
