@@ -22,6 +22,11 @@ class DirtyRingsTest extends WrittenPagesContract {
     }
 
     @Override
+    protected int copyRounds() {
+        return KvmAcceleratorTest.BOCHS ? 5 : super.copyRounds();
+    }
+
+    @Override
     protected boolean takesReadForWritten() {
         return true;
     }

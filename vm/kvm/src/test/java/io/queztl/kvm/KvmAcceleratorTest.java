@@ -8,6 +8,7 @@ import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.machine.bus.Bus;
 import io.queztl.machine.cpu.Accelerator;
 import io.queztl.machine.cpu.AcceleratorProvider;
+import io.queztl.machine.cpu.CpuModel;
 import io.queztl.machine.cpu.Feature;
 import io.queztl.machine.cpu.VcpuExit;
 import io.queztl.machine.cpu.VmCpus;
@@ -53,6 +54,23 @@ class KvmAcceleratorTest extends AcceleratorContract {
                             Feature.VPCLMULQDQ,
                             Feature.PKU)
                     : EnumSet.noneOf(Feature.class);
+
+    /** The host is Bochs's emulation of VMX. */
+    static final boolean BOCHS = Boolean.getBoolean("queztl.kvm.bochs");
+
+    /** Vectors that follow AMD's manual, each with what Intel's CPUs do instead. */
+    private static final Set<String> AMD_ONLY =
+            Set.of(
+                    "wrmsr_sysenterEip_keeps32Bits", // keep 64
+                    "wrmsr_tscAux_keeps32Bits", // fault
+                    "rdpmc_atCpl0_isZero", // fault without counters
+                    "movToDr7_reservedBits_readAsTheyAre", // use bit 11 for RTM
+                    "instructionBreakpoint_behindMovSs_faults", // suppress it
+                    "instructionBreakpoint_behindPopSs_faults", // suppress it
+                    "pushSegment_onA16BitStack", // write only 16 bits
+                    "jmpFar_withRexW_takes32Bits", // take 64
+                    "lss_withRexW_takes32Bits", // take 64
+                    "jmp_with66In64BitMode_cutsRip"); // ignore the prefix
 
     @BeforeAll
     static void hostHasKvm() {
@@ -110,15 +128,30 @@ class KvmAcceleratorTest extends AcceleratorContract {
                         Set.of(
                                 "rdmsr_mcgCap_hasNoBanks",
                                 "movSs_hitsDataBreakpointBeforeInt1_oneTrap"));
-        if (!accelerator().cpuModels().getLast().identity().isAmd()) {
-            names.add("wrmsr_sysenterEip_keeps32Bits");
+        CpuModel model = accelerator().cpuModels().getLast();
+        if (!model.identity().isAmd()) {
+            names.addAll(AMD_ONLY);
+        }
+        if (!model.has(Feature.PKU)) {
+            names.add("write_readOnlyPageWithDeniedKeyAtCpl0_tellsOfTheKey");
+            names.add("write_readOnlyPageWithDeniedKeyAtCpl3_tellsOfTheKey");
+        }
+        if (BOCHS) {
+            // Bochs traps by TF as it was before SYSCALL or SYSRET; CPUs take the new value.
+            names.add("movSs_withTfBeforeSyscall_leavesNoTrapToTheKernel");
+            names.add("sysret_settingTf_trapsBeforeTheFirstInstruction");
         }
         return names;
     }
 
     @Override
+    protected int copyRounds() {
+        return BOCHS ? 5 : super.copyRounds();
+    }
+
+    @Override
     protected int kicks() {
-        return 1000;
+        return BOCHS ? 20 : 1000; // a garbage collection takes seconds there
     }
 
     /** Descriptors, mappings and threads of this process that have to do with KVM, or with RAM. */

@@ -22,8 +22,8 @@ import org.junit.platform.launcher.Launcher;
 import org.opentest4j.TestAbortedException;
 
 /**
- * Real KVM on any host: {@link KvmAcceleratorTest} in a machine whose SVM QEMU emulates. It takes
- * some minutes.
+ * Real KVM on any host: {@link KvmAcceleratorTest} in a machine whose SVM QEMU emulates, and in one
+ * whose VMX Bochs emulates. Each takes some minutes.
  */
 @LongTest
 class KvmBedTest {
@@ -65,17 +65,28 @@ class KvmBedTest {
 
     @Test
     void contract_isKeptUnderRealKvm(@TempDir Path job) throws Exception {
+        checkContract(bed(job), KvmBed.isQemu() ? "-Dqueztl.kvm.emulated=true" : "");
+    }
+
+    @Test
+    void contract_isKeptOnIntelsVmx(@TempDir Path job) throws Exception {
+        checkContract(
+                bed(job).onBochs(KvmBed.SKYLAKE),
+                "-Dqueztl.kvm.bochs=true -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote");
+    }
+
+    private static void checkContract(KvmBed bed, String options) throws Exception {
         KvmBed.Result result =
-                bed(job).run(
-                                KvmBed.isQemu() ? "-Dqueztl.kvm.emulated=true" : "",
-                                TestRun.class,
-                                KvmAcceleratorTest.class.getName(),
-                                DirtyRingsTest.class.getName(),
-                                HostModelTest.class.getName());
+                bed.run(
+                        options,
+                        TestRun.class,
+                        KvmAcceleratorTest.class.getName(),
+                        DirtyRingsTest.class.getName(),
+                        HostModelTest.class.getName());
         assertThat(result.status()).as(result.printed()).isZero();
         result.printed()
                 .lines()
-                .filter(line -> line.contains(" tests passed"))
+                .filter(line -> line.contains(" tests passed") || line.startsWith("ABORTED"))
                 .forEach(System.out::println);
     }
 }

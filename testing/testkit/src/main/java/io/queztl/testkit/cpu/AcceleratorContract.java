@@ -1,6 +1,7 @@
 package io.queztl.testkit.cpu;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import io.queztl.linux.EventCounter;
 import io.queztl.machine.bus.BusDevice;
@@ -63,12 +64,15 @@ public abstract class AcceleratorContract extends WrittenPagesContract {
     Stream<DynamicTest> vectors_giveWhatTheManualsSay() throws IOException {
         List<Vector> all = new ArrayList<>(Vector.resource("system.txt"));
         all.addAll(Vector.resource("stack.txt"));
+        Set<String> exceptions = exceptions();
         return all.stream()
-                .filter(vector -> !exceptions().contains(vector.name()))
                 .map(vector ->
                         DynamicTest.dynamicTest(
                                 vector.name(),
                                 () -> {
+                                    assumeFalse(
+                                            exceptions.contains(vector.name()),
+                                            "this accelerator's CPU may differ");
                                     Accelerator accelerator = accelerator();
                                     CpuModel model = accelerator.cpuModels().getLast();
                                     assertThat(new VectorMachine(accelerator, model).run(vector))

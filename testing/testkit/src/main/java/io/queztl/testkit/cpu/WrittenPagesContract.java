@@ -68,6 +68,11 @@ public abstract class WrittenPagesContract {
         return pages;
     }
 
+    /** How often the memory of a running guest is copied; a slow host takes fewer rounds. */
+    protected int copyRounds() {
+        return 50;
+    }
+
     /** As a migration does it: the guest runs while its memory is copied, again and again. */
     @Test
     void copyOfDirtyPages_isTheMemoryOfARunningGuest() throws Exception {
@@ -88,7 +93,7 @@ public abstract class WrittenPagesContract {
             MemorySegment copy = MemorySegment.ofArray(new byte[(int) TestMachine.RAM]);
             m.cpus.watchWrites(true);
             MemorySegment.copy(m.memory.ram(), 0, copy, 0, TestMachine.RAM);
-            for (int round = 0; round < 50; round++) {
+            for (int round = 0; round < copyRounds(); round++) {
                 await(() -> {
                     m.cpus.gatherWrites();
                     return copyDirty(m.memory, copy) > 0;
