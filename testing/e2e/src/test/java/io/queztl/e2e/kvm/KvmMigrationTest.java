@@ -22,28 +22,32 @@ class KvmMigrationTest {
     void guest_migratesBetweenKvmAndTheSoftwareCpu_inBothDirections(@TempDir Path job)
             throws Exception {
         Prerequisites.require(KvmBed.isPossible(), "there is no QEMU to emulate a host with KVM");
+        migrate(new KvmBed(job), job, "kvm", "software", "kvm", "kvm", "post-copy");
+    }
+
+    @Test
+    void guest_migratesOnIntelsVmx(@TempDir Path job) throws Exception {
+        migrate(new KvmBed(job).onBochs(KvmBed.SKYLAKE), job, "kvm", "kvm");
+    }
+
+    private static void migrate(KvmBed bed, Path job, String... accelerators) throws Exception {
         StockGuest stock = StockGuest.obtain(CacheFolder.of(new Home(System.getenv())), line -> {});
-        Files.copy(stock.kernel(), job.resolve("kernel"));
+        Files.copy(stock.bootFile(), job.resolve("kernel"));
         StockMachine.config(stock, job.resolve("initrd"), KvmGuest.WORK, List.of());
 
         KvmBed.Result result =
-                new KvmBed(job)
-                        .withAll()
+                bed.withAll()
                         .run(
                                 "",
                                 KvmMigratedGuest.class,
                                 "kernel",
                                 "initrd",
-                                "kvm",
-                                "software",
-                                "kvm",
-                                "kvm",
-                                "post-copy");
+                                String.join(" ", accelerators));
 
         System.out.println(result.printed());
         assertThat(result.status()).as(result.printed()).isZero();
         assertThat(result.printed().lines().filter(line -> line.startsWith("migrated to ")))
-                .hasSize(4);
+                .hasSize(accelerators.length - 1);
         KvmGuestTest.checkSteps(result.printed());
         assertThat(result.printed()).contains("cpus 2");
     }
