@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.e2e.support.GrubDisk;
 import io.queztl.e2e.support.GuestProgram;
 import io.queztl.e2e.support.Tool;
+import io.queztl.testkit.KvmBed;
 import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -179,6 +180,20 @@ class KvmByDefaultTest {
                                 """);
         assertThat(parts.get("bios.bin")).contains(GrubDisk.MARKER + "bios", "softwareCpu");
         assertThat(parts.get("ovmf.fd")).contains(GrubDisk.MARKER + "uefi", "softwareCpu");
+    }
+
+    @Test
+    @LongTest
+    void ovmf_bootsLinuxOnIntelsVmx() throws Exception {
+        GrubDisk.require();
+        Map<String, String> parts =
+                KvmHost.onBochs(job, KvmBed.SKYLAKE)
+                        .with(GrubDisk.create(folder), "grub.raw")
+                        .with(Path.of("/usr/share/ovmf/OVMF.fd"), "ovmf.fd")
+                        .run(
+                                "part uefi; queztl run --stats --firmware ./ovmf.fd --disk grub.raw,format=raw");
+        // Only KVM's statistics have a section on the software CPU.
+        assertThat(parts.get("uefi")).contains(GrubDisk.MARKER + "uefi", "softwareCpu");
     }
 
     @Test
