@@ -36,6 +36,8 @@ final class SelfTest {
         SECOND_CPU("starting a second vCPU"),
         TSC_DEADLINE("a TSC deadline"),
         MSI("a device's interrupt"),
+        /** If the CPU does not intercept XSETBV, the guest loses AVX at its next VM exit. */
+        XSETBV("enabling AVX"),
         RESTORE("saving and restoring a vCPU");
 
         /** What the step tries, for messages. */
@@ -50,7 +52,8 @@ final class SelfTest {
      * The first step that has failed.
      *
      * @param timedOut whether it did not end, which a busy host may have caused
-     * @param error the accelerator's own; null if only the guest's result was wrong
+     * @param error the accelerator's own, or a known cause; null if only the guest's result was
+     *     wrong
      */
     record Failure(Step step, boolean timedOut, @Nullable String error) {}
 
@@ -71,6 +74,9 @@ final class SelfTest {
     /** Sets the x2APIC mode in MSR 0x1b, and enables the APIC in MSR 0x80f; leaves EDX 0. */
     private static final String ENABLE_APIC =
             "b91b0000000f320d000c00000f30b90f080000b8ff01000031d20f30";
+
+    /** Sets XCR0, and EAX, to 7. */
+    private static final String ENABLE_AVX = "31c931d2b8070000000f01d1";
 
     /** {@code l: sti; hlt; jmp l} */
     private static final String WAIT = "fbf4ebfc";
@@ -133,6 +139,7 @@ final class SelfTest {
                 case SECOND_CPU -> secondCpu(guest);
                 case TSC_DEADLINE -> deadline(guest);
                 case MSI -> message(guest);
+                case XSETBV -> !hasAvx() || enablesAvx(guest);
                 case RESTORE -> restore(guest);
             };
         }
@@ -201,9 +208,27 @@ final class SelfTest {
                 && guest.reports(0);
     }
 
+    /** A virtual host can report AVX without XSAVE, which is needed to enable it. */
+    private boolean hasAvx() {
+        return model.has(Feature.AVX) && model.has(Feature.XSAVE);
+    }
+
+    private boolean enablesAvx(ProbeGuest guest) throws TimeoutException {
+        start(guest, ENABLE_AVX + REPORT);
+        if (!guest.reports(7)) {
+            return false;
+        }
+        if (guest.first().state().control().xcr0() != 7) {
+            error =
+                    "KVM has missed the guest's XSETBV; if QEMU emulates this host, add ',-xsave' to its -cpu";
+            return false;
+        }
+        return true;
+    }
+
     /** The guest sets EFER and a vector register, and reads them and its TSC in another VM. */
     private boolean restore(ProbeGuest guest) throws TimeoutException {
-        boolean avx = model.has(Feature.AVX);
+        boolean avx = hasAvx();
         int bytes = avx ? 32 : 16;
         for (int at = 0; at < bytes; at += Long.BYTES) {
             guest.memory.write64(VECTOR_IN + at, ~at);
@@ -215,8 +240,8 @@ final class SelfTest {
         // or eax, bits; wrmsr
         String setEfer =
                 readEfer + "0d" + HexFormat.of().toHexDigits(Integer.reverseBytes(bits)) + "0f30";
-        // XCR0 = 7; vmovdqu ymm1, [VECTOR_IN], or movdqu xmm1, [VECTOR_IN]
-        String load = (avx ? "31c931d2b8070000000f01d1c5fe" : "f30f") + "6f0c2500710000";
+        // vmovdqu ymm1, [VECTOR_IN], or movdqu xmm1, [VECTOR_IN]
+        String load = (avx ? ENABLE_AVX + "c5fe" : "f30f") + "6f0c2500710000";
         String store = (avx ? "c5fe" : "f30f") + "7f0c2500720000";
         String storeTsc = "0f318904251070000089142514700000";
         start(guest, setEfer + load + SPIN + store + storeTsc + readEfer + REPORT);

@@ -40,6 +40,8 @@ record FaultyAccelerator(Fault fault) implements Accelerator {
         DEAD_TIMER(SelfTest.Step.TSC_DEADLINE),
         LOST_MSI(SelfTest.Step.MSI),
         LOST_VECTORS(SelfTest.Step.RESTORE),
+        /** As on QEMU's emulated SVM, which does not intercept the instruction. */
+        MISSED_XSETBV(SelfTest.Step.XSETBV),
         LOST_EFER(SelfTest.Step.RESTORE),
         REWOUND_TSC(SelfTest.Step.RESTORE);
 
@@ -110,6 +112,8 @@ record FaultyAccelerator(Fault fault) implements Accelerator {
                             });
             case FAILED_ENTRY ->
                     replacing(Vcpu.class, real, "run", _ -> new VcpuExit.Failure("reason 0x7"));
+            case MISSED_XSETBV ->
+                    replacing(Vcpu.class, real, "state", _ -> damaged(real.state(), memory));
             case DEAD_SECOND_CPU ->
                     real.index() == 0
                             ? real
@@ -147,6 +151,10 @@ record FaultyAccelerator(Fault fault) implements Accelerator {
                 xsave.buffer().get(0, image, 0, XsaveLayout.EXTENDED);
                 xsave = Bytes.of(image);
             }
+            case MISSED_XSETBV ->
+                    c =
+                            new ControlRegisters(
+                                    c.cr0(), c.cr2(), c.cr3(), c.cr4(), c.cr8(), c.efer(), 1);
             case LOST_EFER ->
                     c =
                             new ControlRegisters(

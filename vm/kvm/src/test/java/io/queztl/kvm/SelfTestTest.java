@@ -58,6 +58,12 @@ class SelfTestTest {
         assertThat(finding.lasting()).isEqualTo(!failure.timedOut());
     }
 
+    @Test
+    void missedXsetbv_isReportedWithAdvice() {
+        assertThat(failure(FaultyAccelerator.Fault.MISSED_XSETBV, PATIENT).error())
+                .contains("XSETBV", "-xsave");
+    }
+
     @ParameterizedTest
     @EnumSource(names = {"FAILED_ENTRY", "REFUSED_STATE"})
     void errorOfKvm_isReported(FaultyAccelerator.Fault fault) {
