@@ -45,6 +45,9 @@ final class UserRegisters {
         input = slot.address() + StubLayout.INPUT;
         frame = slot.asSlice(report[3] - StubLayout.SLOT, SignalFrame.BYTES).address();
         long offset = HOST.getLong(frame + SignalFrame.STATE_POINTER) - StubLayout.SLOT;
+        if (offset + AVX512_START > slot.byteSize()) {
+            throw new SandboxException("the host lacks XSAVE or AVX", null);
+        }
         state = slot.asSlice(offset, AVX512_START).address();
         hasAvx512 =
                 HOST.getInt(state + STATE_BYTES) >= AVX512_END
