@@ -21,11 +21,17 @@ import org.jspecify.annotations.Nullable;
 
 /** A vCPU of the software accelerator. */
 final class SoftwareVcpu implements Vcpu, VcpuSignals {
+    /** A vCPU that has not halted for this long is busy. */
+    private static final long BUSY_NANOS = 100_000_000;
+
     private final Cpu cpu;
     private final Interpreter interpreter;
 
     /** Its thread is in {@link #run}. */
     private volatile boolean runs;
+
+    /** When it last woke from HLT, in a distributed VM. */
+    private volatile long wokeAt = System.nanoTime();
 
     SoftwareVcpu(Cpu cpu) {
         this(cpu, NativeMode.OFF);
@@ -61,6 +67,9 @@ final class SoftwareVcpu implements Vcpu, VcpuSignals {
             interpreter.noteWrites();
             if (cpu.halted) {
                 Hypercalls.unhalt(cpu);
+                if (cpu.remote != null) {
+                    wokeAt = System.nanoTime();
+                }
             }
             VcpuExit exit = Events.run(cpu.index, interpreter::run);
             cpu.counters.exits[Events.kind(exit).ordinal()]++;
@@ -144,6 +153,15 @@ final class SoftwareVcpu implements Vcpu, VcpuSignals {
     @Override
     public void unhalt() {
         Hypercalls.kick(cpu);
+    }
+
+    @Override
+    public boolean prefersFewTicks() {
+        // A stale privilege level only moves one interrupt.
+        return cpu.remote != null
+                && runs
+                && cpu.cpl == 3
+                && System.nanoTime() - wokeAt > BUSY_NANOS;
     }
 
     @Override

@@ -15,6 +15,9 @@ final class ApicTimer {
     /** Shortest period served, so that a guest cannot keep the timer thread busy. */
     private static final long MIN_PERIOD_NANOS = 50_000;
 
+    private static final long MAX_DELAY_NANOS = 48_000_000;
+    private static final long DELAY_STEP_NANOS = 4_000_000;
+
     private final Timers timers;
     private final Timers.Timer timer;
     private int mode = ONE_SHOT;
@@ -159,6 +162,21 @@ final class ApicTimer {
             armed = false;
             tscDeadline = 0;
         }
+        return true;
+    }
+
+    /**
+     * Delays an interrupt that is due by another step. A periodic timer is never delayed, because
+     * the guest may count its interrupts.
+     *
+     * @return false if it cannot wait
+     */
+    boolean postpone() {
+        long now = timers.clock().nanos();
+        if (!armed || mode == PERIODIC || now < deadline || now - deadline >= MAX_DELAY_NANOS) {
+            return false;
+        }
+        timer.arm(now + DELAY_STEP_NANOS);
         return true;
     }
 

@@ -568,7 +568,7 @@ public final class LocalApic implements LocalInterrupts, Snapshottable<LocalApic
     private void timerExpired() {
         boolean rise;
         synchronized (lock) {
-            if (!timer.expire()) {
+            if (signals.prefersFewTicks() && timer.postpone() || !timer.expire()) {
                 return;
             }
             local(LVT_TIMER);

@@ -18,4 +18,9 @@ public interface VcpuSignals {
 
     /** A vCPU of another node ends the present or next HLT of this one. */
     default void unhalt() {}
+
+    /** Whether it belongs to a distributed VM, runs user code, and has not been idle lately. */
+    default boolean prefersFewTicks() {
+        return false;
+    }
 }

@@ -316,6 +316,34 @@ class LocalApicTest {
     }
 
     @Test
+    void timerOfAComputingVcpu_isLateByALimitedTime_orUntilItStops() {
+        LocalApic apic = enabled(0);
+        signals[0].computing = true;
+        apic.writeRegister(LVT_TIMER, 4, 0x40000 | 0xef);
+        apic.writeMsr(TSC_DEADLINE, timers.nanos() + 1_000_000);
+        for (int millis = 0; millis <= 48; millis++) {
+            assertThat(apic.pending()).isFalse();
+            timers.advance(1_000_000);
+        }
+        assertThat(apic.acknowledge()).isEqualTo(0xef);
+        end(apic);
+
+        apic.writeMsr(TSC_DEADLINE, timers.nanos() + 1);
+        timers.advance(1);
+        assertThat(apic.pending()).isFalse();
+        signals[0].computing = false;
+        timers.advance(4_000_000);
+        assertThat(apic.acknowledge()).isEqualTo(0xef);
+        end(apic);
+
+        signals[0].computing = true;
+        apic.writeRegister(LVT_TIMER, 4, 0x20000 | 0xef);
+        apic.writeRegister(INITIAL_COUNT, 4, 100_000);
+        timers.advance(200_000);
+        assertThat(apic.pending()).as("a periodic timer").isTrue();
+    }
+
+    @Test
     void tscDeadline_firesAtTheTscValue() {
         LocalApic apic = enabled(0);
         assertThat(apic.writeMsr(TSC_DEADLINE, 5)).isTrue();

@@ -6,6 +6,12 @@ import java.util.List;
 /** The pins of a vCPU that is not there, with what came in on them. */
 public final class RecordingSignals implements VcpuSignals {
     private final List<String> events = new ArrayList<>();
+    boolean computing;
+
+    @Override
+    public boolean prefersFewTicks() {
+        return computing;
+    }
 
     @Override
     public synchronized void interruptChanged() {
