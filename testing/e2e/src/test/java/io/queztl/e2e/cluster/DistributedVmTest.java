@@ -52,6 +52,7 @@ class DistributedVmTest extends ClusterFixture {
     @Test
     void twoNodesOfTwoVcpus_runOneLinux_untilOneIsKilled() throws Exception {
         node(1).done("run", "-d", "--name", "big", "--nodes", "2", "-c", "4", "-m", "256M");
+        cluster().await("the boot", () -> node(1).run("exec", "big", "true").status() == 0);
         assertThat(
                         sh(
                                 "big",

@@ -13,6 +13,11 @@ final class Waiter {
      */
     private static final long POLL_NANOS = 100_000;
 
+    /** A longer yield has given another program a time slice, which a wake-up would have ended. */
+    private static final long SLOW_YIELD_NANOS = 700_000;
+
+    private static final int WAITS_WITHOUT_POLLING = 64;
+
     Access wanted = Access.ABSENT;
 
     /** The next one of the same page, or the next one to be woken. */
@@ -20,6 +25,7 @@ final class Waiter {
 
     private @Nullable Thread thread;
     private volatile int state;
+    private int unpolledWaits;
 
     /** Prepares a wait of the calling thread. */
     void begin(Access access) {
@@ -41,9 +47,13 @@ final class Waiter {
      */
     void await(boolean polls) {
         boolean interrupted = false;
+        unpolledWaits = Math.max(0, unpolledWaits - 1);
         for (long start = System.nanoTime(); state == WAITING; ) {
-            if (polls && System.nanoTime() - start < POLL_NANOS) {
+            if (polls && unpolledWaits == 0 && System.nanoTime() - start < POLL_NANOS) {
                 Thread.yield();
+                if (System.nanoTime() - start > SLOW_YIELD_NANOS) {
+                    unpolledWaits = WAITS_WITHOUT_POLLING;
+                }
             } else {
                 LockSupport.park(this);
                 interrupted |= Thread.interrupted();
