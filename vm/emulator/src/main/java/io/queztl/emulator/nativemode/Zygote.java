@@ -43,6 +43,7 @@ record Zygote(int process, SystemCallListener listener) {
     /** CLONE_VM, CLONE_FILES and CLONE_VFORK. */
     private static final int AS_HELPER = 0x4500;
 
+    private static final int HYPERVISOR_LEAF = 0x4000_0000;
     private static final int EBUSY = 16;
     private static final int MADVISE = 28, DONT_FORK = 10, DO_FORK = 11;
     private static final long ALL_ADDRESSES = (1L << 47) - StubLayout.PAGE;
@@ -56,6 +57,10 @@ record Zygote(int process, SystemCallListener listener) {
      * @throws LinuxException if the host forbids a step
      */
     static synchronized Zygote start(int ram, Memfd control) {
+        if (isEmulatedByQemu()) {
+            // Nothing would be gained, and in QEMU 7.2 the stub's IRETQ makes the kernel oops.
+            throw new IllegalStateException("QEMU emulates this host's CPU");
+        }
         byte[] program =
                 new FilterRules()
                         .when(
@@ -94,6 +99,22 @@ record Zygote(int process, SystemCallListener listener) {
         } finally {
             Reference.reachabilityFence(code);
         }
+    }
+
+    /** Looks for the signature "TCGTCGTCGTCG" in CPUID's leaf for hypervisors. */
+    private static boolean isEmulatedByQemu() {
+        Assembler a = new Assembler();
+        a.int8(0x53); // push rbx
+        a.memory(LOAD, 4, RAX, RDI, 0);
+        a.int16(0xA20F); // cpuid
+        a.memory(STORE, 4, RBX, RDI, 0);
+        a.int16(0xC35B); // pop rbx; ret
+        NativeCode code = new NativeCode(2 * StubLayout.PAGE);
+        MemorySegment.copy(a.finish(), 0, code.code(), JAVA_BYTE, 0, a.length());
+        MemorySegment word = code.code().asSlice(StubLayout.PAGE);
+        word.set(JAVA_LONG, 0, HYPERVISOR_LEAF);
+        code.call(word);
+        return word.getString(0).equals("TCGT");
     }
 
     private static int result(MemorySegment arguments, int offset, String call) {
