@@ -98,6 +98,8 @@ long zsh zsh
 long fish fish
 long npm npm
 long dockerd docker.io
+long containerd containerd
+long /usr/lib/cni/bridge containernetworking-plugins
 long numactl numactl
 long kexec kexec-tools
 long newuidmap uidmap
@@ -238,6 +240,7 @@ if [[ $groups == *' rest '* ]]; then
 fi
 if [[ $groups == *' long '* ]]; then
     install_from_conda minio minio minio-server
+    install_from_conda coredns coredns coredns
 fi
 find_missing
 [ ${#missing[@]} -eq 0 ] || install_from_apt

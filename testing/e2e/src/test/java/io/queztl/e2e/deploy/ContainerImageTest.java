@@ -38,16 +38,21 @@ class ContainerImageTest {
     private static final String IMAGE = "localhost/queztl:latest";
 
     @AutoClose private final TestPodman podman = new TestPodman();
-    private String archive = System.getProperty("queztl.test.image", "");
+    private static String archive = System.getProperty("queztl.test.image", "");
 
     ContainerImageTest() throws Exception {}
 
-    @BeforeAll
-    void load() throws Exception {
+    /** Builds the image once for all tests of this JVM. */
+    static synchronized String archive() throws Exception {
         if (archive.isEmpty()) {
             archive = Tool.run(Launcher.ROOT + "/scripts/image.sh").lines().toList().getLast();
         }
-        assertThat(podman.done("load", "--input", archive)).contains(IMAGE);
+        return archive;
+    }
+
+    @BeforeAll
+    void load() throws Exception {
+        assertThat(podman.done("load", "--input", archive())).contains(IMAGE);
     }
 
     @AfterEach

@@ -28,7 +28,7 @@ class KubernetesTest {
 
     @BeforeAll
     void start() throws Exception {
-        cluster.start();
+        cluster.start("statefulset");
     }
 
     private String get(String namespace, String what, String output) throws Exception {

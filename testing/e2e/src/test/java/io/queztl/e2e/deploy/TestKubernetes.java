@@ -21,14 +21,24 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * A Kubernetes control plane on loopback: etcd, the API server, and the controller that creates the
- * pods of StatefulSets. It has no kubelet, which would change its host, so no pod ever runs.
+ * pods of StatefulSets. Pods run only with a {@link TestKubelet}.
  */
 final class TestKubernetes implements AutoCloseable {
     private final Path folder = Files.createTempDirectory("test-kubernetes");
     private final Path config = folder.resolve("config");
     private final Map<String, Process> servers = new LinkedHashMap<>();
 
-    TestKubernetes() throws IOException {}
+    private final List<String> prefix;
+
+    /** Its programs are run by the command {@code prefix}, if any. */
+    TestKubernetes(String... prefix) throws IOException {
+        this.prefix = List.of(prefix);
+    }
+
+    /** Returns the working directory of its programs. */
+    Path folder() {
+        return folder;
+    }
 
     /** Returns a program that {@code ./dev deps --all} has installed, or that is on the PATH. */
     static String tool(String name) {
@@ -39,7 +49,8 @@ final class TestKubernetes implements AutoCloseable {
         return found.toString();
     }
 
-    void start() throws Exception {
+    /** Starts it with a list of controllers. */
+    void start(String controllers) throws Exception {
         String etcd = "http://127.0.0.1:" + Tool.freePort();
         serve(
                 "etcd",
@@ -63,12 +74,13 @@ final class TestKubernetes implements AutoCloseable {
                 "--service-account-issuer=test",
                 "--service-account-key-file=key",
                 "--service-account-signing-key-file=key",
+                "--kubelet-preferred-address-types=InternalIP",
                 "--allow-privileged");
         await("the API server", () -> run("kubectl", "get", "--raw=/readyz").status() == 0);
         serve(
                 "kube-controller-manager",
                 "--kubeconfig=" + config,
-                "--controllers=statefulset",
+                "--controllers=" + controllers,
                 "--leader-elect=false",
                 "--secure-port=0");
     }
@@ -99,19 +111,25 @@ final class TestKubernetes implements AutoCloseable {
                         .formatted(token, port));
     }
 
-    private void serve(String program, String... arguments) throws IOException {
-        servers.put(
-                program,
-                builder(program, arguments)
-                        .redirectErrorStream(true)
-                        .redirectOutput(folder.resolve(program + ".log").toFile())
-                        .start());
+    void serve(String program, String... arguments) throws IOException {
+        serve(program, builder(program, arguments));
+    }
+
+    /** Starts a server whose end fails all waits. */
+    Process serve(String name, ProcessBuilder builder) throws IOException {
+        Process server =
+                builder.redirectErrorStream(true)
+                        .redirectOutput(folder.resolve(name + ".log").toFile())
+                        .start();
+        servers.put(name, server);
+        return server;
     }
 
     /** The program sees none of the user's variables, and so no other cluster. */
-    private ProcessBuilder builder(String program, String... arguments) {
+    ProcessBuilder builder(String program, String... arguments) {
         ProcessBuilder builder = new ProcessBuilder(tool(program)).directory(folder.toFile());
         builder.command().addAll(List.of(arguments));
+        builder.command().addAll(0, prefix);
         builder.environment().clear();
         builder.environment().put("HOME", folder.toString());
         builder.environment().put("KUBECONFIG", config.toString());
