@@ -72,8 +72,9 @@ compile() {
             touch target/build.failed
     } | progress
     [ ! -e target/build.failed ] &&
-        "$JAVA_HOME/bin/java" -XX:+UseSerialGC -XX:TieredStopAtLevel=1 scripts/ModernClasses.java \
-            target/dist/picocli-*.jar >>target/build.log 2>&1
+        "$JAVA_HOME/bin/java" -XX:+UseSerialGC -XX:TieredStopAtLevel=1 scripts/StartupClasses.java \
+            target/dist/picocli-*.jar target/dist/queztl-*.jar target/dist/daemon/queztl-cluster-*.jar \
+            target/dist/daemon/queztl-docker-*.jar >>target/build.log 2>&1
 }
 
 . scripts/maven.sh

@@ -1,3 +1,4 @@
+import java.io.BufferedOutputStream;
 import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -11,34 +12,33 @@ import java.nio.file.Path;
 import java.time.LocalDateTime;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.zip.Deflater;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipFile;
 import java.util.zip.ZipOutputStream;
 
 /**
- * Writes old classes in jars anew, in a version that the JVM's AOT cache takes: it has none from
- * before Java 6, as picocli's are, and loads them from the jar at each start. The result depends
- * only on the jar.
+ * Rewrites the classes in jars that would slow each start of a JVM. The result depends only on the
+ * jar.
+ *
+ * <p>The AOT cache takes no class from before Java 6, as picocli's are, so these get a newer
+ * version. Records get {@link RecordMethods}.
  */
-final class ModernClasses {
+final class StartupClasses {
     private static final LocalDateTime TIME = LocalDateTime.of(2026, 1, 1, 0, 0);
 
-    private ModernClasses() {}
+    private StartupClasses() {}
 
     public static void main(String[] jars) throws IOException {
         for (String jar : jars) {
             Map<String, byte[]> files = new LinkedHashMap<>();
-            boolean old = false;
             try (ZipFile zip = new ZipFile(jar)) {
                 for (ZipEntry entry : zip.stream().toList()) {
                     byte[] content = zip.getInputStream(entry).readAllBytes();
                     files.put(entry.getName(), content);
-                    old |= isOld(entry.getName(), content);
                 }
             }
-            if (old) {
-                modernize(Path.of(jar), files);
-            }
+            rewrite(Path.of(jar), files);
         }
     }
 
@@ -49,7 +49,7 @@ final class ModernClasses {
                         < ClassFile.JAVA_6_VERSION;
     }
 
-    private static void modernize(Path jar, Map<String, byte[]> files) throws IOException {
+    private static void rewrite(Path jar, Map<String, byte[]> files) throws IOException {
         // Stack maps need to know what extends what.
         ClassHierarchyResolver own =
                 ClassHierarchyResolver.ofResourceParsing(
@@ -71,16 +71,20 @@ final class ModernClasses {
                                 builder.with(element);
                             }
                         });
-        try (ZipOutputStream out = new ZipOutputStream(Files.newOutputStream(jar))) {
+        try (ZipOutputStream out =
+                new ZipOutputStream(new BufferedOutputStream(Files.newOutputStream(jar)))) {
+            out.setLevel(Deflater.BEST_SPEED);
             for (Map.Entry<String, byte[]> file : files.entrySet()) {
                 ZipEntry entry = new ZipEntry(file.getKey());
                 entry.setTimeLocal(TIME);
                 out.putNextEntry(entry);
                 byte[] content = file.getValue();
-                out.write(
-                        isOld(file.getKey(), content)
-                                ? compiler.transformClass(compiler.parse(content), transform)
-                                : content);
+                if (isOld(file.getKey(), content)) {
+                    content = compiler.transformClass(compiler.parse(content), transform);
+                } else if (file.getKey().endsWith(".class")) {
+                    content = RecordMethods.inline(compiler, content);
+                }
+                out.write(content);
             }
         }
     }
