@@ -49,7 +49,9 @@ if [ "${1:-}" = --folder ]; then
     exit 0
 fi
 [ "${1:-}" = --archive ] || scripts/train-aot.sh "$home" /opt/queztl
-tar -C "$package" --owner=0 --group=0 --sort=name -czf "$package/$name.tar.gz" "$name"
+level=6
+[ "${1:-}" != --archive ] || level=1
+tar -C "$package" --owner=0 --group=0 --sort=name -I "gzip -$level" -cf "$package/$name.tar.gz" "$name"
 echo "$package/$name.tar.gz"
 
 [ "${1:-}" != --archive ] || exit 0

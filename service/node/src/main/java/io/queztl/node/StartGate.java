@@ -3,6 +3,7 @@ package io.queztl.node;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
+import io.queztl.base.process.Backoff;
 import io.queztl.store.cluster.Clearance;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.StoredVm;
@@ -58,6 +59,7 @@ final class StartGate {
     void await(StoredVm vm, boolean leased, Consumer<String> progress) throws InterruptedException {
         long begun = System.nanoTime();
         boolean announced = false;
+        Backoff backoff = new Backoff(POLL_MILLIS);
         while (!isOpen(vm) || leased && vm.isNewcomer()) {
             Duration waited = Duration.ofNanos(System.nanoTime() - begun);
             boolean confirmed = Clearance.read(home) instanceof Clearance now && now.confirmed();
@@ -81,7 +83,7 @@ final class StartGate {
                 progress.accept(
                         "queztl: waiting for the cluster to confirm that the VM belongs here ...");
             }
-            Thread.sleep(POLL_MILLIS);
+            backoff.sleep();
         }
     }
 }

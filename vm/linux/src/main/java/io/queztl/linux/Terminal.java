@@ -1,9 +1,12 @@
 package io.queztl.linux;
 
+import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.lang.ref.Reference;
+import java.nio.file.Files;
+import java.nio.file.Path;
 
 /**
  * The terminal behind a file descriptor: {@code isatty(3)}, {@code termios(3)} and {@code
@@ -31,10 +34,19 @@ public final class Terminal {
 
     /** True if the descriptor is open on a terminal. */
     public boolean isTerminal() {
-        if (!Mmap.available()) {
-            return false;
+        return mayBeTerminal() && Mmap.available() && Calls.ISATTY.once(descriptor) == 1;
+    }
+
+    /** Spares most commands in scripts their only native call, a tenth of their CPU time. */
+    private boolean mayBeTerminal() {
+        try {
+            String file = Files.readSymbolicLink(Path.of("/proc/self/fd/" + descriptor)).toString();
+            return !file.startsWith("pipe:")
+                    && !file.startsWith("socket:")
+                    && !file.equals("/dev/null");
+        } catch (IOException e) {
+            return true;
         }
-        return Calls.ISATTY.once(descriptor) == 1;
     }
 
     /** Makes this process the first of a session without a terminal, unless it leads its group. */

@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
  * @param limited whether the total is less than the host has
  */
 public record UsableMemory(long totalBytes, long availableBytes, boolean limited) {
+    private static final Pattern NUMBER = Pattern.compile(" *([0-9]{1,18})\\b");
     private static final Pattern GROUP = Pattern.compile("(?m)^[0-9]+:([^:]*):(/.*)$");
 
     /**
@@ -120,8 +121,12 @@ public record UsableMemory(long totalBytes, long availableBytes, boolean limited
 
     /** Returns the number after a key at the start of a line; 0 if there is none, or it is huge. */
     private static long number(String text, String key) {
-        Matcher line = Pattern.compile("(?m)^" + key + " *([0-9]{1,18})\\b").matcher(text);
-        return line.find() ? Long.parseLong(line.group(1)) : 0;
+        int start = ("\n" + text).indexOf("\n" + key);
+        if (start < 0) {
+            return 0;
+        }
+        Matcher number = NUMBER.matcher(text).region(start + key.length(), text.length());
+        return number.lookingAt() ? Long.parseLong(number.group(1)) : 0;
     }
 
     private static String read(Path file) {

@@ -10,6 +10,8 @@ import io.queztl.base.process.HostIo;
 import io.queztl.base.process.Progress;
 import io.queztl.cli.common.SnapshotFolder;
 import io.queztl.cli.common.Table;
+import io.queztl.node.CallRehearsal;
+import io.queztl.node.DaemonClient;
 import io.queztl.node.Launcher;
 import io.queztl.node.LocalNode;
 import io.queztl.node.Nodes;
@@ -53,8 +55,10 @@ public final class ForegroundRun {
         RunListener listener = quiet ? RunListener.NONE : RunListener.of(new Progress(io));
         if (AotTraining.isRecording()) {
             RunnerMain.rehearse(home, vm);
-            AotTraining.load(RestoreRun.class, RestoreOptions.class, SnapshotFolder.class);
-            AotTraining.load(Nodes.class, MemberFile.class, Table.class);
+            CallRehearsal.run(home, vm);
+            AotTraining.load(
+                    QuickRun.class, RestoreRun.class, RestoreOptions.class, SnapshotFolder.class);
+            AotTraining.load(Nodes.class, DaemonClient.class, MemberFile.class, Table.class);
             AotTraining.load(LocalNode.class, Launcher.class, StartQueue.class, PoolClient.class);
         } else {
             AotCache.makeAfterThisRun(home);

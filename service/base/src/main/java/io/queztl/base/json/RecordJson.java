@@ -1,7 +1,6 @@
 package io.queztl.base.json;
 
 import io.queztl.base.Secret;
-import java.lang.reflect.AnnotatedType;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.RecordComponent;
@@ -18,6 +17,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -42,6 +42,17 @@ import org.jspecify.annotations.Nullable;
  * default.
  */
 public final class RecordJson {
+    /** The JDK caches neither a record's components nor their annotations. */
+    private static final ClassValue<RecordComponent[]> COMPONENTS =
+            new ClassValue<>() {
+                @Override
+                protected RecordComponent[] computeValue(Class<?> type) {
+                    return type.getRecordComponents();
+                }
+            };
+
+    private static final Map<RecordComponent, Boolean> NULLABLE = new ConcurrentHashMap<>();
+
     /** For records of plain values only; ignores unknown fields. */
     public static final RecordJson PLAIN = new RecordJson(Map.of(), Map.of(), false);
 
@@ -123,7 +134,7 @@ public final class RecordJson {
     /** Returns the record's fields in order, omitting null values. */
     public Map<String, @Nullable Object> write(Record record) {
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
-        RecordComponent[] components = record.getClass().getRecordComponents();
+        RecordComponent[] components = COMPONENTS.get(record.getClass());
         if (isMap(components) && value(components[0], record) instanceof Map<?, ?> map) {
             map.forEach((name, each) ->
                     members.put(
@@ -233,7 +244,7 @@ public final class RecordJson {
     }
 
     private Object record(Class<?> type, Map<?, ?> members, String at) throws ShapeException {
-        RecordComponent[] components = type.getRecordComponents();
+        RecordComponent[] components = COMPONENTS.get(type);
         if (isMap(components)) {
             return make(
                     type,
@@ -284,8 +295,11 @@ public final class RecordJson {
     private @Nullable Object defaultValue(Class<?> owner, RecordComponent component, String at)
             throws ShapeException {
         Object usual = defaults.get(owner.getSimpleName() + "." + component.getName());
-        AnnotatedType type = component.getAnnotatedType();
-        if (usual != null || type.isAnnotationPresent(Nullable.class)) {
+
+        if (usual != null
+                || NULLABLE.computeIfAbsent(
+                        component,
+                        each -> each.getAnnotatedType().isAnnotationPresent(Nullable.class))) {
             return usual;
         }
         Class<?> raw = component.getType();

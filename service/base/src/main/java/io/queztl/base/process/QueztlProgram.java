@@ -54,6 +54,8 @@ public final class QueztlProgram {
                     "-XX:Tier4MinInvocationThreshold=12000",
                     "-XX:Tier4CompileThreshold=300000",
                     "-XX:Tier4BackEdgeThreshold=800000",
+                    "-XX:C1MaxInlineSize=12",
+                    "-XX:TypeProfileLevel=0",
                     compiledEarly("GHASH::update"),
                     compiledEarly("CounterMode::crypt"),
                     compiledEarly("GaloisCounterMode::implGCMCrypt"));
@@ -61,6 +63,7 @@ public final class QueztlProgram {
     /** The script adds these for a command that runs no guest itself. */
     private static final List<String> CLIENT_OPTIONS =
             List.of(
+                    "-XX:CompilationMode=quick-only",
                     "-XX:Tier3InvocationThreshold=2000",
                     "-XX:Tier3MinInvocationThreshold=1000",
                     "-XX:Tier3CompileThreshold=15000");

@@ -2,6 +2,7 @@ package io.queztl.cluster.member;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.process.Backoff;
 import io.queztl.cluster.peer.Peers;
 import io.queztl.cluster.raft.Liveness;
 import io.queztl.cluster.raft.RaftReport;
@@ -251,9 +252,10 @@ final class Heartbeats implements Liveness, Heartbeat.HeartbeatService, AutoClos
                         .toList();
         others.forEach(this::hurry);
         for (String name : others) {
+            Backoff backoff = new Backoff(POLL.toMillis());
             while (!(outcome(name) instanceof Outcome outcome && outcome.begun() - begun >= 0)
                     && System.nanoTime() - begun < limit.toNanos()) {
-                Thread.sleep(POLL);
+                backoff.sleep();
             }
         }
     }

@@ -11,6 +11,7 @@ import io.queztl.api.control.Operation;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
+import io.queztl.base.process.Backoff;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.scheduler.Demand;
 import io.queztl.cluster.state.ClusterState;
@@ -87,8 +88,9 @@ final class Departures implements MigrationSource {
         }
         concludeEarlier(stored);
         FutureTask<MigrationResult> task = start(stored, coordinator);
+        Backoff backoff = new Backoff(POLL_MILLIS / 5);
         while (!task.isDone() || !reports.isEmpty()) {
-            if (reports.poll(POLL_MILLIS / 5, TimeUnit.MILLISECONDS)
+            if (reports.poll(backoff.millis(), TimeUnit.MILLISECONDS)
                     instanceof MigrationProgress report) {
                 progress.accept(report);
             }

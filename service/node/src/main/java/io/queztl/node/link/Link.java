@@ -155,6 +155,9 @@ final class Link implements AutoCloseable {
 
     /** The {@link #digits} of the groups' draining members to which no link has a connection. */
     List<String> drained() {
+        if (groups.isEmpty()) {
+            return List.of();
+        }
         long now = System.nanoTime();
         return groups.values().stream()
                 .flatMap(group -> group.drained(now).stream())

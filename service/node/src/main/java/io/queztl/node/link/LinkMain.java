@@ -20,6 +20,7 @@ import io.queztl.store.vm.VmStore;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -109,12 +110,15 @@ public final class LinkMain {
     private void follow(Link link, MemberFile member) throws IOException, InterruptedException {
         String applied = null;
         List<String> drained = null;
-        while (MemberFile.exists(home) && Files.exists(files.lock())) {
+        Path memberFile = MemberFile.path(home);
+        Path planFile = NetworkPlan.file(home);
+        Path lock = files.lock();
+        while (Files.exists(memberFile) && Files.exists(lock)) {
             List<String> now = link.drained();
             if (!now.equals(drained) && publish(now)) {
                 drained = now;
             }
-            String stamp = NetworkPlan.stamp(home);
+            String stamp = NetworkPlan.stamp(planFile);
             if (stamp == null) {
                 return;
             }

@@ -4,6 +4,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
+import io.queztl.base.process.Backoff;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.linux.DurableFiles;
 import io.queztl.store.network.NetworkPlan;
@@ -73,6 +74,7 @@ public final class LinkProcess implements AutoCloseable {
      */
     public void awaitPlan(Duration limit) throws IOException, InterruptedException {
         long start = System.nanoTime();
+        Backoff backoff = new Backoff(POLL_MILLIS);
         for (ensureRunning(); !isCurrent(); ensureRunning()) {
             if (System.nanoTime() - start > limit.toNanos()) {
                 throw new CommandException(
@@ -80,7 +82,7 @@ public final class LinkProcess implements AutoCloseable {
                         "the link process has not applied the cluster's networks after %d s; see %s."
                                 .formatted(limit.toSeconds(), log()));
             }
-            Thread.sleep(POLL_MILLIS);
+            backoff.sleep();
         }
     }
 

@@ -2,6 +2,7 @@ package io.queztl.runner.start;
 
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.Home;
+import io.queztl.base.process.Backoff;
 import io.queztl.base.process.HostIo;
 import io.queztl.runner.console.StdioMode;
 import io.queztl.runner.cpu.AcceleratorPolicy;
@@ -53,11 +54,12 @@ public final class BootAhead {
 
     private static boolean awaitCacheable(BuiltVm built) throws InterruptedException {
         long end = System.nanoTime() + LIMIT.toNanos();
+        Backoff backoff = new Backoff(POLL.toMillis());
         while (!built.status().isWaiting()) {
             if (built.vm().ended() || System.nanoTime() - end > 0) {
                 return false;
             }
-            Thread.sleep(POLL);
+            backoff.sleep();
         }
         built.vm().flush();
         return !built.console().isUsed();

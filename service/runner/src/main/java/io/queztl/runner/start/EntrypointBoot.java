@@ -5,6 +5,7 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
+import io.queztl.base.process.Backoff;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.Privileges;
 import io.queztl.guests.oci.RootDisk;
@@ -121,6 +122,7 @@ public final class EntrypointBoot {
             }
         }
         guest.start();
+        Backoff backoff = new Backoff(POLL_MILLIS);
         while (!agent.isReady()) {
             if (vm.ended()) {
                 KvmTrial.Failure failure = KvmTrial.failure(built);
@@ -130,7 +132,7 @@ public final class EntrypointBoot {
                         : new CommandException(
                                 ErrorCode.NO_EXIT_STATUS, "the guest ended before it was ready.");
             }
-            Thread.sleep(POLL_MILLIS);
+            backoff.sleep();
         }
         // They run the image's shell before the process is confined.
         if (warmUps > 0 && !Privileges.isStrict()) {

@@ -91,8 +91,13 @@ public record NetworkPlan(
 
     /** Returns a text that changes whenever the file is replaced; null if there is no file. */
     public static @Nullable String stamp(Home home) throws IOException {
+        return stamp(file(home));
+    }
+
+    /** Like {@link #stamp(Home)}, for a caller that polls the {@link #file}. */
+    public static @Nullable String stamp(Path plan) throws IOException {
         try {
-            BasicFileAttributes file = Files.readAttributes(file(home), BasicFileAttributes.class);
+            BasicFileAttributes file = Files.readAttributes(plan, BasicFileAttributes.class);
             return file.fileKey() + " " + file.size() + " " + file.lastModifiedTime();
         } catch (NoSuchFileException e) {
             return null;

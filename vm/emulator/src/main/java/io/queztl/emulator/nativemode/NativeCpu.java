@@ -100,7 +100,9 @@ public final class NativeCpu implements AutoCloseable {
         always = mode == NativeMode.ALWAYS || mode == NativeMode.POLLED;
         predictor = new Predictor(c.counters);
         guest = new GuestTables(c);
-        polling = new Polling(mode == NativeMode.POLLED ? () -> 1 : HostLoad::freeCpus);
+        polling =
+                new Polling(
+                        mode == NativeMode.POLLED ? () -> 1 : () -> HostLoad.freeCpus().orElse(-1));
     }
 
     // ---- deciding
