@@ -32,6 +32,21 @@ public final class CallRehearsal {
 
     /** Calls a server in this process. */
     public static void run(Home home, VmDefinition vm) {
+
+        Path socket =
+                RuntimeFolder.of(home).path().resolve(".call" + ProcessHandle.current().pid());
+        try (ServerSocketChannel listener =
+                ServerSocketChannel.open(StandardProtocolFamily.UNIX)
+                        .bind(UnixDomainSocketAddress.of(socket))) {
+            RpcConnection near = RpcConnection.over(SocketChannel.open(listener.getLocalAddress()));
+            Files.delete(socket);
+            call(home, vm, near, RpcConnection.over(listener.accept()));
+        } catch (IOException | CommandException e) {
+            Log.debug(CallRehearsal.class, "the rehearsal of a call", e);
+        }
+    }
+
+    private static void call(Home home, VmDefinition vm, RpcConnection near, RpcConnection far) {
         RpcServer server = new RpcServer(home);
         server.add(
                 Echo.class,
@@ -39,22 +54,9 @@ public final class CallRehearsal {
                     progress.accept("");
                     return sent;
                 });
-        Path socket =
-                RuntimeFolder.of(home).path().resolve(".call" + ProcessHandle.current().pid());
-        try (ServerSocketChannel listener =
-                        ServerSocketChannel.open(StandardProtocolFamily.UNIX)
-                                .bind(UnixDomainSocketAddress.of(socket));
-                SocketChannel near = SocketChannel.open(listener.getLocalAddress());
-                SocketChannel far = listener.accept();
-                RpcClient client =
-                        new RpcClient(home, "this process", _ -> RpcConnection.over(near))) {
-            Files.delete(socket);
-            Thread.ofPlatform()
-                    .daemon()
-                    .start(() -> server.serve(RpcConnection.over(far), () -> true));
+        Thread.ofPlatform().daemon().start(() -> server.serve(far, () -> true));
+        try (RpcClient client = new RpcClient(home, "this process", _ -> near)) {
             VmDefinition _ = client.proxy(Echo.class, Duration.ofMinutes(1)).echo(vm, _ -> {});
-        } catch (IOException | CommandException e) {
-            Log.debug(CallRehearsal.class, "the rehearsal of a call", e);
         }
     }
 }
