@@ -17,8 +17,9 @@ record IpRoute(Home home) {
     /** An interface of the host; an alias or master that it lacks is empty. */
     record Interface(String name, String alias, String master) {}
 
+    /** BusyBox has an {@code ip} too, but no {@code bridge}. */
     boolean isInstalled() {
-        return find("ip") != null;
+        return find("ip") != null && find("bridge") != null;
     }
 
     List<Interface> interfaces() throws IOException, InterruptedException {
