@@ -7,6 +7,7 @@ import io.queztl.e2e.support.Tool;
 import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -115,18 +116,18 @@ class KubeletTest {
                         "Seccomp:\t2");
 
         queztl("network", "create", "lab");
-        queztl(
-                "run",
-                "-d",
-                "-m",
-                "128M",
-                "--name=receiver",
-                "--node=queztl-2",
-                "--network=lab",
-                "-v",
-                "data:/data",
-                "--exec",
-                "sleep 1d | nc -l -p 7 | tee /data/numbers");
+        kubectl(
+                "exec",
+                "queztl-2",
+                "--",
+                "sh",
+                "-ec",
+"""
+truncate -s 16M data.raw
+queztl run -d -m 128M --name=receiver --node=queztl-2 --network=lab --disk=data.raw,format=raw --exec '
+    mke2fs /dev/vda && mkdir /data && mount -o sync /dev/vda /data &&
+    sleep 1d | nc -l -p 7 | tee /data/numbers'
+""");
         queztl(
                 "run",
                 "-d",
@@ -160,7 +161,14 @@ class KubeletTest {
         assertThat(pods("status.containerStatuses[0].restartCount")).containsOnly("0");
         int printed = ServedNodes.count(queztl("logs", "receiver"));
         awaitNumbers();
-        assertThat(ServedNodes.count(queztl("exec", "receiver", "cat", "/data/numbers")))
+        assertThat(
+                        ServedNodes.count(
+                                queztl(
+                                        "exec",
+                                        "receiver",
+                                        "sh",
+                                        "-c",
+                                        "echo 3 >/proc/sys/vm/drop_caches; cat /data/numbers")))
                 .isGreaterThanOrEqualTo(printed);
     }
 
@@ -198,7 +206,8 @@ class KubeletTest {
         for (String entry : System.getProperty("java.class.path").split(":", -1)) {
             Path jar = Path.of(entry);
             if (entry.endsWith(".jar") && !String.valueOf(jar.getFileName()).startsWith("queztl")) {
-                Files.copy(jar, jars.resolve(jar.getFileName()));
+                Files.copy(
+                        jar, jars.resolve(jar.getFileName()), StandardCopyOption.REPLACE_EXISTING);
             }
         }
         Tool.run("chmod", "-R", "a+rX", workspace.toString());

@@ -17,8 +17,9 @@ final class SidecarJob {
     public static void main(String[] arguments) throws Exception {
         Path site = Files.createDirectory(Path.of("site").toAbsolutePath());
         Files.writeString(site.resolve("index.html"), "from the workspace\n");
+        // Testcontainers tries a bind in an image of this name, which it cannot pull here.
         ImageFromDockerfile image =
-                new ImageFromDockerfile()
+                new ImageFromDockerfile("alpine:3.17")
                         .withFileFromPath("busybox", Path.of("/usr/bin/busybox"))
                         .withFileFromString("Dockerfile", "FROM scratch\nCOPY busybox /busybox\n");
         try (GenericContainer<?> web = new GenericContainer<>(image)) {

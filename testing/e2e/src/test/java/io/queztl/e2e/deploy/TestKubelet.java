@@ -1,7 +1,6 @@
 package io.queztl.e2e.deploy;
 
 import io.queztl.api.spec.Digest;
-import io.queztl.e2e.support.ExampleImages;
 import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.Namespace;
 import io.queztl.e2e.support.Tool;
@@ -53,12 +52,12 @@ final class TestKubelet implements AutoCloseable {
     /** Writes the image of the process that holds a pod's namespaces. */
     private String pauseImage() throws Exception {
         Path folder = Files.createDirectory(cluster.folder().resolve("pause"));
-        byte[] layer = ExampleImages.layer(Files.readAllBytes(Path.of("/bin/busybox")));
-        Files.write(folder.resolve("layer.tar"), layer);
+        Tool.run("tar", "-C", "/bin", "-chf", folder + "/layer.tar", "busybox");
+        byte[] layer = Files.readAllBytes(folder.resolve("layer.tar"));
         Files.writeString(
                 folder.resolve("config.json"),
 """
-{"os": "linux", "architecture": "amd64", "config": {"Entrypoint": ["/bin/sleep", "1d"]},
+{"os": "linux", "architecture": "amd64", "config": {"Entrypoint": ["/busybox", "sleep", "1d"]},
  "rootfs": {"type": "layers", "diff_ids": ["%s"]}}
 """
                         .formatted(Digest.of(layer)));
