@@ -180,7 +180,7 @@ public final class VmRunner {
             while (true) {
                 StartContext context =
                         new StartContext(
-                                home, spec, history, stdio, lock, socket, listener::progress);
+                                home, spec, history, stdio, lock, socket, this::reportSlowStep);
                 try {
                     BuiltVm built = open(context);
                     if (failure != null) {
@@ -233,6 +233,11 @@ public final class VmRunner {
             }
             return status;
         }
+    }
+
+    private void reportSlowStep(String line) {
+        SoftwareAccelerator.expectSlowStep();
+        listener.progress(line);
     }
 
     private MemoryPromise openPromise() {

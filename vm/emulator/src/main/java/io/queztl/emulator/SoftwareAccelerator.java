@@ -111,6 +111,14 @@ public final class SoftwareAccelerator implements Accelerator {
         }
     }
 
+    /**
+     * Announces work before the VM's start, such as a download, whose hashes and decompression need
+     * C2.
+     */
+    public static void expectSlowStep() {
+        JvmCompilers.liftLimit();
+    }
+
     /** Another accelerator runs the guest, and the JVM works as if this one were not there. */
     public static void leave() {
         JvmCompilers.all();

@@ -45,6 +45,7 @@ public final class JvmCompilers {
 
     private static volatile boolean alone;
     private static volatile boolean quick;
+    private static boolean lifted; // guarded by the class
 
     private JvmCompilers() {}
 
@@ -68,11 +69,26 @@ public final class JvmCompilers {
 
     /** Gives {@link #begin} its effect. This takes some 40 ms, so another thread should do it. */
     public static synchronized void applyLimit() {
-        if (alone) {
+        if (alone && !lifted) {
             HotSpot.limit(HotSpot.COUNTING);
             if (Runtime.getRuntime().availableProcessors() <= FEW_CPUS) {
                 HotSpot.optimizeLater();
             }
+        }
+    }
+
+    /** Lets C2 work until the first VM is built. */
+    public static synchronized void liftLimit() {
+        if (alone && !lifted && !STARTED.get()) {
+            lifted = true;
+            HotSpot.limit(HotSpot.FULL);
+        }
+    }
+
+    private static synchronized void restoreLimit() {
+        if (lifted) {
+            lifted = false;
+            applyLimit();
         }
     }
 
@@ -99,6 +115,7 @@ public final class JvmCompilers {
     /** To be called before the loop runs: HotSpot leaves a method alone that has such code. */
     static void start() {
         if (!isRecorded() && STARTED.compareAndSet(false, true)) {
+            restoreLimit();
             quick = true;
             if (alone) {
                 // No other VM of this process will need C2 for bytecode.
