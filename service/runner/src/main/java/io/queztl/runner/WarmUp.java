@@ -6,6 +6,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
+import io.queztl.base.process.IdleCpu;
 import io.queztl.guests.stock.StockGuest;
 import io.queztl.linux.Log;
 import io.queztl.runner.cpu.AcceleratorPolicy;
@@ -36,13 +37,19 @@ final class WarmUp {
 
     private static final Duration POLL = Duration.ofMillis(20);
 
+    /** On a host that stays busy, rehearsals would only take time from the user's guests. */
+    private static final Duration BUSY_LIMIT = Duration.ofSeconds(5);
+
     private static int rehearsed;
 
     private WarmUp() {}
 
     /** Warms up a standby runner, until that is done or its launch request has arrived. */
     static void untilInput(Home home, InputStream request) {
-        while (rehearse(home, AcceleratorChoice.AUTO, () -> hasArrived(request))) {
+        BooleanSupplier over = () -> hasArrived(request);
+        while (rehearsed < REHEARSALS
+                && IdleCpu.await(BUSY_LIMIT, over)
+                && rehearse(home, AcceleratorChoice.AUTO, over)) {
             rehearsed++;
         }
     }

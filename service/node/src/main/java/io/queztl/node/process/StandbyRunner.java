@@ -2,6 +2,7 @@ package io.queztl.node.process;
 
 import io.queztl.base.files.FileIdentity;
 import io.queztl.base.files.Home;
+import io.queztl.base.process.IdleCpu;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.linux.Log;
 import java.io.File;
@@ -20,7 +21,8 @@ public final class StandbyRunner implements AutoCloseable {
     /** An unused runner takes about 150 MB. */
     private static final Duration LIFE = Duration.ofMinutes(10);
 
-    private static final Duration BUSY_LIMIT = Duration.ofSeconds(15);
+    /** A container with few CPUs on a large host may never see one as idle. */
+    private static final Duration BUSY_LIMIT = Duration.ofMinutes(1);
 
     /** A longer example could fill the pipe, and so block its sender. */
     private static final int MAX_EXAMPLE_BYTES = 32 << 10;
@@ -75,7 +77,7 @@ public final class StandbyRunner implements AutoCloseable {
     }
 
     /**
-     * Returns at once, and calls {@link #prepare} when a CPU is idle, or after some seconds.
+     * Returns at once, and calls {@link #prepare} when a CPU is idle, or after a minute.
      *
      * @param request a launch request like the next one, for the runner to rehearse
      */
@@ -98,11 +100,7 @@ public final class StandbyRunner implements AutoCloseable {
     }
 
     private void awaitIdleCpu() {
-        try {
-            IdleCpu.await(BUSY_LIMIT);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
+        boolean _ = IdleCpu.await(BUSY_LIMIT, () -> false);
         synchronized (this) {
             awaitingIdleCpu = false;
             prepare();
