@@ -6,7 +6,6 @@ import io.queztl.api.control.Operation;
 import io.queztl.api.control.Operations;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.process.Backoff;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.linux.ChildProcesses;
 import io.queztl.linux.DescriptorSocket;
@@ -315,12 +314,11 @@ final class VmStopper implements AutoCloseable {
             return Objects.requireNonNull(lifeline).awaitEnd(seconds);
         }
         long begun = System.nanoTime();
-        Backoff backoff = new Backoff(POLL_MILLIS);
         while (stored.running()) {
             if (TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - begun) >= seconds) {
                 return false;
             }
-            backoff.sleep();
+            TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
         }
         return true;
     }

@@ -1,7 +1,6 @@
 package io.queztl.node;
 
 import io.queztl.api.VmExit;
-import io.queztl.base.process.Backoff;
 import io.queztl.store.vm.RunWatch;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmRun;
@@ -18,12 +17,13 @@ import org.jspecify.annotations.Nullable;
 final class VmWaiter {
     private static final int POLL_MILLIS = 20;
 
+    /** For so long the lock is tested more often: a poll is a large part of a short run. */
+    private static final int EAGER_SPAN_MILLIS = 1000;
+
     /** The files of a running VM are read this often, and whenever its folder has changed. */
     private static final int REREAD_MILLIS = 1000;
 
-    /** A poll is a large part of a short run. */
     private static final int EAGER_MILLIS = 4;
-
     private static final int MOST_REMEMBERED = 10_000;
 
     /** The last exits of the VMs that this node removed, by id, oldest first; guarded by this. */
@@ -52,9 +52,8 @@ final class VmWaiter {
     /** Waits until a persistent VM is not running. */
     VmExit awaitStopped(StoredVm vm) throws InterruptedException {
         RunWatch watch = new RunWatch(vm);
-        Backoff backoff = new Backoff(POLL_MILLIS);
         while (watch.running()) {
-            backoff.sleep();
+            TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
         }
         watch.requireNotLeft();
         VmRun run = vm.run();
@@ -65,7 +64,7 @@ final class VmWaiter {
     VmExit awaitRun(StoredVm vm, long after) throws InterruptedException {
         VmExit seen = VmExit.UNKNOWN;
         RunWatch watch = new RunWatch(vm);
-        Backoff backoff = new Backoff(EAGER_MILLIS);
+        long begun = System.nanoTime();
         while (Files.exists(vm.folder())) {
             VmRun run = vm.run();
             // After the run is read: one that has migrated looks killed.
@@ -81,9 +80,12 @@ final class VmWaiter {
                 }
             }
             if (running) {
-                awaitChange(vm, backoff);
+                boolean eager =
+                        TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begun)
+                                < EAGER_SPAN_MILLIS;
+                awaitChange(vm, eager ? EAGER_MILLIS : POLL_MILLIS);
             } else {
-                TimeUnit.MILLISECONDS.sleep(Math.max(POLL_MILLIS, backoff.millis()));
+                TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
             }
         }
         watch.running();
@@ -91,7 +93,7 @@ final class VmWaiter {
         return afterRemoval(vm, seen);
     }
 
-    private void awaitChange(StoredVm vm, Backoff backoff) throws InterruptedException {
+    private void awaitChange(StoredVm vm, int step) throws InterruptedException {
         CountDownLatch own = new CountDownLatch(1);
         if (polling.putIfAbsent(vm.id(), own) instanceof CountDownLatch other) {
             boolean _ = other.await(REREAD_MILLIS, TimeUnit.MILLISECONDS);
@@ -101,9 +103,8 @@ final class VmWaiter {
             // The caller has read the files a moment ago, and file times are coarse.
             long since = System.currentTimeMillis() - 2 * POLL_MILLIS;
             File folder = vm.folder().toFile();
-            long waited = 0;
+            int waited = 0;
             do {
-                long step = backoff.millis();
                 TimeUnit.MILLISECONDS.sleep(step);
                 waited += step;
             } while (waited < REREAD_MILLIS

@@ -9,7 +9,6 @@ import io.queztl.api.spec.RelaySettings;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
-import io.queztl.base.process.Backoff;
 import io.queztl.linux.Log;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.store.vm.StoredVm;
@@ -108,9 +107,8 @@ public final class Relays implements AutoCloseable {
     }
 
     private void once(String what, Run run) throws InterruptedException {
-        Backoff backoff = new Backoff(POLL.toMillis());
         while (!running.isDone() || !agent.isReady()) {
-            backoff.sleep();
+            Thread.sleep(POLL);
         }
         try (GuestRelay relay = new GuestRelay()) {
             run.serve(relay);
