@@ -32,7 +32,6 @@ public final class CallRehearsal {
 
     /** Calls a server in this process. */
     public static void run(Home home, VmDefinition vm) {
-
         Path socket =
                 RuntimeFolder.of(home).path().resolve(".call" + ProcessHandle.current().pid());
         try (ServerSocketChannel listener =

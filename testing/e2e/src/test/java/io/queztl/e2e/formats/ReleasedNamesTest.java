@@ -10,6 +10,7 @@ import io.queztl.cluster.replica.Entry;
 import io.queztl.cluster.replica.LedgerFormat;
 import io.queztl.cluster.state.Change;
 import io.queztl.cluster.state.ClusterState;
+import io.queztl.node.CallRehearsal;
 import io.queztl.store.vm.VmFile;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -52,6 +53,8 @@ class ReleasedNamesTest {
                 }
             }
         }
+        // Both ends of the rehearsal's call are in one process, so no other version sees its names.
+        served.remove(CallRehearsal.Echo.class.getSimpleName());
         assertThat(WireNames.SERVED.stream().map(Class::getSimpleName))
                 .containsExactlyInAnyOrderElementsOf(served);
     }
