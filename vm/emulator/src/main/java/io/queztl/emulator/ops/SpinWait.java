@@ -55,11 +55,12 @@ final class SpinWait {
     }
 
     private static void yieldCpu(Cpu c) {
-        c.beginWait();
+        // Another thread may now run for a whole time slice, which other vCPUs must not wait for.
+        c.shared.exclusive.leave(c);
         long start = System.nanoTime();
         Thread.yield();
         long end = System.nanoTime();
-        c.endWait();
+        c.shared.exclusive.enter(c);
         if (end - start > SLOW_YIELD_NANOS) {
             hostBusyUntil = end + BUSY_NANOS;
         }
