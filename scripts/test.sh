@@ -78,6 +78,10 @@ while [ $# -gt 0 ]; do
     case $1 in
         --rest | --all) set=${1#--} ;;
         --e2e) set=all only_e2e=true ;;
+        --long)
+            set=all
+            arguments+=(-Dqueztl.unit.groups=long -Dqueztl.e2e.groups=long -Dqueztl.debian13.skip=true)
+            ;;
         --debian=13)
             export QUEZTL_APT_SOURCES=$PWD/testing/e2e/src/test/debian-13.sources
             arguments+=(-Dqueztl.debian13.skip=true)
