@@ -12,6 +12,7 @@ import static io.queztl.emulator.machinecode.Assembler.RAX;
 import static io.queztl.emulator.machinecode.Assembler.RCX;
 import static io.queztl.emulator.machinecode.Assembler.STORE;
 
+import io.queztl.emulator.decode.Insn;
 import java.util.Arrays;
 
 /**
@@ -250,6 +251,11 @@ final class Draft {
     /** Reads the TSC into the guest's edx and eax; changes flags. */
     void readTime() {
         a.toRoutine(0xE8, routines.time - position);
+    }
+
+    /** Calls the routine of a SHA instruction. */
+    void callSha(Insn i) {
+        a.toRoutine(0xE8, routines.sha.position(i) - position);
     }
 
     /** The position of {@link Routines#link}, counted from the region's start. */

@@ -13,6 +13,8 @@ import io.queztl.emulator.decode.Operand;
 /** Writes the instructions that are no branches. */
 final class Operations extends Encoder {
     private static final int PCMPESTRI = 0x61;
+    private static final int LOAD_VECTOR = Assembler.MAP_0F | 0x10,
+            STORE_VECTOR = Assembler.MAP_0F | 0x11;
 
     private final IntegerOperations integer;
     private final SystemOperations system;
@@ -44,6 +46,7 @@ final class Operations extends Encoder {
                 switch (r.way) {
                     case AS_IT_IS -> d.word == 4 && r.zeroes ? zero(i, r) : asItIs(i, r);
                     case NOTHING -> true;
+                    case SHA -> sha(i, r);
                     case PAUSE -> system.pause(i);
                     case LEA -> integer.lea(i);
                     case ACCUMULATOR -> integer.accumulator(i, r);
@@ -85,6 +88,27 @@ final class Operations extends Encoder {
             throw new IllegalStateException("half an instruction: " + i.row);
         }
         return done;
+    }
+
+    /** A SHA instruction that the host lacks. */
+    private boolean sha(Insn i, Rule r) {
+        d.useVectors(r.vectors);
+        d.clobber();
+        int second = ShaRoutines.offset(ShaRoutines.SECOND);
+        if (i.mem) {
+            memory(i, false);
+            for (int at = 0; at < 16; at += 8) {
+                a.memory(Assembler.LOAD, 8, RCX, RAX, at);
+                a.frame(STORE, 8, RCX, second + at);
+            }
+        } else {
+            a.frame(STORE_VECTOR, 4, i.rm, second);
+        }
+        a.frame(STORE_VECTOR, 4, i.reg, ShaRoutines.offset(ShaRoutines.FIRST));
+        a.frame(STORE_VECTOR, 4, 0, ShaRoutines.offset(ShaRoutines.XMM0));
+        d.callSha(i);
+        a.frame(LOAD_VECTOR, 4, i.reg, ShaRoutines.offset(ShaRoutines.RESULT));
+        return true;
     }
 
     /** VZEROUPPER and VZEROALL, which leave alone the registers that 32-bit code does not have. */

@@ -44,6 +44,8 @@ final class Routines {
      */
     final int refillRead, refillWrite;
 
+    final ShaRoutines sha;
+
     /** Writes them. */
     Routines(Assembler a) {
         int[] kept = {RBX, RBP, 12, 13, 14, 15};
@@ -117,6 +119,7 @@ final class Routines {
         a.align();
         refillWrite = a.length();
         Refill.writeForData(a, Frame.WRITE_TLB);
+        sha = new ShaRoutines(a);
     }
 
     /**

@@ -35,6 +35,7 @@ final class Rule {
         DIVIDE,
         DIVIDE_SIGNED,
         STRING_INDEX,
+        SHA,
         COMPARE_PAIR,
         BIT_STRING,
         PUSH_FLAGS,
@@ -161,7 +162,7 @@ final class Rule {
         String name = r.semantics.substring(r.semantics.indexOf('.') + 1);
         Way w = way(r, family, name);
         if (!IMITATED.contains(w) && !host.containsAll(r.features)) {
-            w = Way.INTERPRET;
+            w = family.equals("Sha") ? Way.SHA : Way.INTERPRET;
         }
         if (w == Way.AS_IT_IS && !writable(r)) {
             w = Way.INTERPRET;
@@ -414,7 +415,7 @@ final class Rule {
                     JUMP_IF ->
                     false;
             case JUMP_IF_RCX_ZERO, LOOP -> false;
-            case AS_IT_IS, ACCUMULATOR, CMPXCHG, MULTIPLY, STRING_INDEX -> i.mem;
+            case AS_IT_IS, ACCUMULATOR, CMPXCHG, MULTIPLY, STRING_INDEX, SHA -> i.mem;
             default -> true;
         };
     }
