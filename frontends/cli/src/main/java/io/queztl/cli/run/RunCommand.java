@@ -306,6 +306,13 @@ public final class RunCommand implements Callable<Integer> {
             if (notice != null) {
                 notice.print(name);
             }
+            if (vm.placement().ha() != PlacementSpec.Ha.OFF
+                    && io.onTerminal()
+                    && !guestOptions.quiet()) {
+                report(
+                        "queztl: a VM with local disks can fail over only after its first checkpoint; see 'queztl inspect %s'."
+                                .formatted(name));
+            }
             return ExitStatus.OK;
         }
         ForegroundRun.requireLocal(home);
