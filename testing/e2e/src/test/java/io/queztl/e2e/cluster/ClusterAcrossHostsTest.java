@@ -83,7 +83,7 @@ class ClusterAcrossHostsTest {
     private static void checkAddresses(SeparateHosts hosts) throws Exception {
         Queztl.Result local = hosts.on(1).run("cluster", "init", "--name=n1");
         assertThat(local.out()).as(local.err()).contains("listens on 127.0.0.1:7450");
-        assertThat(local.err()).contains("only nodes on this host", "--address");
+        assertThat(local.err()).contains("only nodes on this host", "queztl cluster address");
         String token = hosts.on(1).done("cluster", "token").strip();
         hosts.on(2)
                 .refused(
