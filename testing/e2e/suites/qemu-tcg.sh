@@ -54,6 +54,8 @@ build() {
     flags32="$flags32 -B$libgcc32/ -L$libgcc32"
     tar xJf "$(source_package qemu)"/qemu_*.orig.tar.xz -C "$1" --wildcards \
         --strip-components=3 '*/tests/tcg/multiarch/*' '*/tests/tcg/i386/*' '*/tests/tcg/x86_64/*'
+    # SHLD and SHRD of 16 bits by more than 16 are undefined, and Intel and AMD differ in them.
+    sed -i '/^#ifdef OP_SHIFTD/{n;s/exec_opw/if ((s1 \& 31) <= 16) &/}' "$1/i386/test-i386-shift.h"
     python3 "$1/i386/test-mmx.py" "$1/i386/x86.csv" "$1/i386/test-mmx.h" MMX SSE SSE2 SSE3 SSSE3
     programs "$1" "$2/suite" >>"$notes"
     rm -f "$2"/suite/*.log
