@@ -76,6 +76,7 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
     private final MigratedPrograms arrived = new MigratedPrograms();
     private boolean incoming;
     private volatile boolean longBoot;
+    private volatile boolean slow;
     private volatile boolean migratedAway;
 
     /** Listens for an agent on this port. */
@@ -115,6 +116,11 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
         longBoot = true;
     }
 
+    /** Makes {@link #await} always use its longer timeout: the guest also waits for other hosts. */
+    public void expectRemoteDelays() {
+        slow = true;
+    }
+
     /**
      * Waits until the agent is ready.
      *
@@ -128,7 +134,8 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
             return;
         }
         long delay = HostDelay.nanos();
-        long timeout = TimeUnit.SECONDS.toNanos(longBoot && link.isEarly() ? most : seconds);
+        long timeout =
+                TimeUnit.SECONDS.toNanos(slow || longBoot && link.isEarly() ? most : seconds);
         while (!isReady()) {
             long waited = System.nanoTime() - begin;
             if (waited > TimeUnit.SECONDS.toNanos(most)

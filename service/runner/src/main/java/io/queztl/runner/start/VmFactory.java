@@ -163,6 +163,9 @@ public final class VmFactory implements AutoCloseable {
         VirtualMachine vm = prepare.apply(builder).build();
         ConsolePort port = vm.peripherals().agent();
         GuestAgent agent = port == null ? null : vm.part("host.agent", new GuestAgent(port));
+        if (agent != null && config.nodes() > 1) {
+            agent.expectRemoteDelays();
+        }
         vm.part("host.status", status);
         return new BuiltVm(
                 vm,
