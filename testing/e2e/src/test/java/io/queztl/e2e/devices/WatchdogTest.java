@@ -24,9 +24,7 @@ class WatchdogTest {
         assertThat(result.status()).isEqualTo(ExitStatus.RESET);
         // The kernel says, too, that the watchdog was not stopped.
         assertThat(result.err())
-                .endsWith(
-                        "queztl: the guest was reset by its watchdog, which it had stopped"
-                                + " patting.\n");
+                .endsWith("queztl: the guest was reset because its watchdog expired.\n");
     }
 
     @Test

@@ -114,6 +114,7 @@ class DockerTest extends DockerFixture {
         while (done("inspect", "-f", "{{.State.Running}}", ryuk).contains("true")) {
             TimeUnit.SECONDS.sleep(1);
         }
+        done("rm", ryuk);
         assertThat(done("ps", "-aq", "--no-trunc")).isEqualTo(other);
         assertThat(done("images", "-q", "--no-trunc")).doesNotContain(built);
         assertThat(done("images", "-q", image)).isNotEmpty();
