@@ -35,7 +35,7 @@ public enum ErrorCode {
     /** The guest's kernel panicked, and reported it through pvpanic. */
     GUEST_PANICKED(13),
 
-    /** A node of the cluster does not answer, or the cluster has no quorum. */
+    /** A remote or a node of the cluster cannot be reached, or the cluster has no quorum. */
     UNAVAILABLE(14),
 
     /** A remote refuses the token, or the token's role does not allow the request. */

@@ -23,6 +23,7 @@ import java.net.http.HttpResponse;
 import java.net.http.WebSocket;
 import java.net.http.WebSocketHandshakeException;
 import java.nio.ByteBuffer;
+import java.security.cert.CertPathBuilderException;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Objects;
@@ -238,7 +239,10 @@ public final class RemoteClient {
                 "cannot reach %s: %s; %s."
                         .formatted(
                                 title,
-                                Objects.requireNonNullElse(cause.getMessage(), "no connection"),
+                                cause instanceof CertPathBuilderException
+                                        ? "its certificate is not trusted"
+                                        : Objects.requireNonNullElse(
+                                                cause.getMessage(), "no connection"),
                                 tls
                                         ? "add the remote with the --fingerprint that 'queztl daemon --fingerprint' prints there"
                                         : "check the address, and that its daemon runs with --listen"),

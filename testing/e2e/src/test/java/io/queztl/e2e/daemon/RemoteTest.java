@@ -42,7 +42,10 @@ class RemoteTest extends OwnFoldersFixture {
         Laptop node = new Laptop(folder);
         Laptop laptop = new Laptop(Files.createDirectory(folder.resolve("laptop")));
         String pinned = address + " --fingerprint " + node.done("daemon --fingerprint");
-        laptop.refused(14, "--fingerprint", "remote add a --token a " + address);
+        laptop.refused(
+                14,
+                "is not trusted; add the remote with the --fingerprint",
+                "remote add a --token a " + address);
         laptop.refused(
                 14,
                 "another fingerprint",
