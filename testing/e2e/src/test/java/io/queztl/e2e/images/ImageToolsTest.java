@@ -36,6 +36,8 @@ class ImageToolsTest {
             copy() { skopeo copy --dest-tls-verify=false "$@" "docker://$IMAGE"; }
             # Docker with a daemon of its own, which leaves the host's network alone.
             docker_build() {
+                # Debian's client: another on the PATH may lack BuildKit.
+                PATH=/usr/bin:$PATH
                 d=$(mktemp -d -p "$PWD")
                 dockerd --iptables=false --ip-forward=false --ip-masq=false --bridge=none \\
                     --data-root "$d/data" --exec-root "$d/exec" -H "unix://$d/s" -p "$d/pid" &
