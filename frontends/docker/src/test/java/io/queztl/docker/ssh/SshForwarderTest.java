@@ -139,7 +139,8 @@ class SshForwarderTest {
                             .as(part + " bytes")
                             .isEqualTo(Arrays.copyOf(data, part));
                 }
-                ssh.destroy();
+                // Not SIGTERM: OpenSSH 9.2 can handle that and then sleep in poll for good.
+                ssh.destroyForcibly();
                 assertThat(told.take()).isEmpty();
                 assertThat(server.port()).isZero();
             } finally {
