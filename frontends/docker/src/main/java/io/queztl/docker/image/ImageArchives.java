@@ -1,7 +1,6 @@
 package io.queztl.docker.image;
 
 import io.queztl.api.request.Limit;
-import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.ImageReference;
 import io.queztl.base.CommandException;
 import io.queztl.base.json.Json;
@@ -21,8 +20,6 @@ import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.DigestInputStream;
-import java.security.MessageDigest;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -109,26 +106,26 @@ public final class ImageArchives {
     void importFiles(HttpExchange exchange) throws DockerException, IOException {
         StageConfig config = new StageConfig(new JsonObject(Map.of()));
         config.change(exchange.query("changes"));
+        Map<String, @Nullable Object> members =
+                config.document("", exchange.query("message"), List.of(), "");
+        String repository = exchange.query("repo");
+        ImageReference name =
+                repository.isEmpty()
+                        ? null
+                        : StoredImages.reference(repository, exchange.query("tag"));
         try (ArchiveFolder folder = new ArchiveFolder(images.home());
                 InputStream in = AnyCompression.open(source(exchange, folder))) {
-            MessageDigest sum = Digest.start();
-            Path layer = folder.store(new DigestInputStream(in, sum));
-            Map<String, @Nullable Object> members =
-                    config.document("", exchange.query("message"), List.of(), "");
-            members.put("rootfs", Map.of("type", "layers", "diff_ids", List.of(Digest.end(sum))));
-            byte[] document = Json.write(members).getBytes(StandardCharsets.UTF_8);
-            String id = StoredImages.id(document);
-            String repository = exchange.query("repo");
-            ImageReference name =
-                    repository.isEmpty()
-                            ? ImageReference.parse("loaded@" + id)
-                            : StoredImages.reference(repository, exchange.query("tag"));
-            images.store().make(document, List.of(layer), name);
+            String id = images.store().importArchive(in, layer -> withLayer(members, layer), name);
             images.report("import", id, id);
             try (OutputStream out = exchange.stream("application/json")) {
                 JsonLines.write(out, Map.of("status", id));
             }
         }
+    }
+
+    private static byte[] withLayer(Map<String, @Nullable Object> members, String diffId) {
+        members.put("rootfs", Map.of("type", "layers", "diff_ids", List.of(diffId)));
+        return Json.write(members).getBytes(StandardCharsets.UTF_8);
     }
 
     private InputStream source(HttpExchange exchange, ArchiveFolder folder)

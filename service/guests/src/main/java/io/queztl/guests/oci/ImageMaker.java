@@ -197,7 +197,6 @@ final class ImageMaker {
      */
     static void unpack(ImageBlobs blobs, List<Path> archives, Path work, Consumer<String> progress)
             throws IOException {
-        byte[] document = Files.readAllBytes(blobs.config().file());
         List<Layer> applied = new ArrayList<>();
         try (Spool spool = Spool.in(work, DiskSpace.in(work))) {
             FileTree tree = new FileTree(spool);
@@ -205,9 +204,20 @@ final class ImageMaker {
                 long bytes = LayerFile.apply(archives.get(applied.size()), layer.diffId(), tree);
                 applied.add(new Layer(layer.blob(), layer.diffId(), bytes));
             }
-            finish(tree, ImageConfig.parse(document), document, work, progress);
+            write(
+                    new ImageBlobs(blobs.manifest(), blobs.config(), applied, ""),
+                    tree,
+                    work,
+                    progress);
         }
-        new ImageBlobs(blobs.manifest(), blobs.config(), applied, "").writeTo(work);
+    }
+
+    /** Writes the folder of an image whose layers are unpacked and measured. */
+    static void write(ImageBlobs blobs, FileTree tree, Path work, Consumer<String> progress)
+            throws IOException {
+        byte[] document = Files.readAllBytes(blobs.config().file());
+        finish(tree, ImageConfig.parse(document), document, work, progress);
+        blobs.writeTo(work);
     }
 
     /**

@@ -7,8 +7,11 @@ import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.base.json.JsonObject;
 import io.queztl.images.compress.ParallelGzipOutputStream;
+import io.queztl.images.tree.FileTree;
+import io.queztl.images.tree.Spool;
 import java.io.FilterOutputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,6 +20,7 @@ import java.security.MessageDigest;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -113,6 +117,32 @@ public final class ImagePacker implements AutoCloseable {
     }
 
     // ---- archives
+
+    /** Returns an empty spool for {@link #receive}. */
+    Spool spool() throws IOException {
+        return Spool.in(folder, DiskSpace.in(folder));
+    }
+
+    /**
+     * Returns the blobs of an image with one layer, and unpacks that into an empty tree. The
+     * archive is read once; the other CPUs compress it meanwhile.
+     *
+     * @param configuration returns the document for the digest of the archive
+     */
+    ImageBlobs receive(InputStream archive, FileTree tree, Function<String, byte[]> configuration)
+            throws IOException {
+        Path file = newFile();
+        MessageDigest sum = Digest.start();
+        try (OutputStream out = new DigestOutputStream(gzip(file), sum)) {
+            LayerFile.applyAndCopy(archive, tree, out);
+        } catch (Spool.FullException e) {
+            throw new IOException(DiskSpace.full(folder, 0), e);
+        }
+        ImageBlobs blobs = adopt(configuration.apply(Digest.end(sum)), List.of(file), null);
+        Layer layer = blobs.layers().getFirst();
+        Layer measured = new Layer(layer.blob(), layer.diffId(), tree.spool().length());
+        return new ImageBlobs(blobs.manifest(), blobs.config(), List.of(measured), "");
+    }
 
     /**
      * Returns the blobs of an image from an archive. The caller checks and measures the contents of

@@ -16,12 +16,15 @@ import io.queztl.guests.registry.RegistryLogin;
 import io.queztl.guests.registry.RetryPolicy;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageFormat;
+import io.queztl.images.tree.FileTree;
+import io.queztl.images.tree.Spool;
 import io.queztl.linux.AccessRules;
 import io.queztl.linux.DataMap;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.Reasons;
 import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -30,6 +33,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -369,6 +373,35 @@ public final class ImageStore {
                                         ? ImageReference.parse("built@" + blobs.manifest().digest())
                                         : reference;
                         return add(name, blobs, work -> write(result.disk(), blobs, work));
+                    }
+                });
+    }
+
+    /**
+     * Creates an image whose only layer is an uncompressed tar archive.
+     *
+     * @param configuration returns the document (OCI image specification) for the archive's digest
+     * @param reference its name; null for an image known only by its id
+     * @return its id, which is the digest of that document
+     */
+    public String importArchive(
+            InputStream archive,
+            Function<String, byte[]> configuration,
+            @Nullable ImageReference reference) {
+        return guarded(
+                reference == null ? "<none>" : reference.toString(),
+                () -> {
+                    try (ImagePacker packer = packer();
+                            Spool spool = packer.spool()) {
+                        FileTree tree = new FileTree(spool);
+                        ImageBlobs blobs = packer.receive(archive, tree, configuration);
+                        String id = blobs.config().digest();
+                        ImageReference name =
+                                reference == null
+                                        ? ImageReference.parse("loaded@" + id)
+                                        : reference;
+                        add(name, blobs, work -> ImageMaker.write(blobs, tree, work, progress));
+                        return id;
                     }
                 });
     }

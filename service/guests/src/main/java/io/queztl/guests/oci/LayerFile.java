@@ -85,6 +85,43 @@ final class LayerFile {
         return tree.spool().length() - before;
     }
 
+    /**
+     * Adds the files of an uncompressed archive to a tree, and copies the whole archive.
+     *
+     * @throws IOException if it is damaged or malicious
+     */
+    static void applyAndCopy(InputStream archive, FileTree tree, OutputStream copy)
+            throws IOException {
+        InputStream in = new Tee(new Limited(archive), copy);
+        tree.nextLayer();
+        TarReader.read(in, tree);
+        in.transferTo(OutputStream.nullOutputStream());
+    }
+
+    /** Copies all that is read or skipped. */
+    private static final class Tee extends InputStream {
+        private final InputStream in;
+        private final OutputStream copy;
+
+        Tee(InputStream in, OutputStream copy) {
+            this.in = in;
+            this.copy = copy;
+        }
+
+        @Override
+        public int read() throws IOException {
+            byte[] one = new byte[1];
+            return readNBytes(one, 0, 1) == 0 ? -1 : one[0] & 0xff;
+        }
+
+        @Override
+        public int read(byte[] bytes, int start, int length) throws IOException {
+            int n = in.read(bytes, start, length);
+            copy.write(bytes, start, Math.max(n, 0));
+            return n;
+        }
+    }
+
     /** Fails once the size limit is exceeded. */
     private static final class Limited extends FilterInputStream {
         private long total;

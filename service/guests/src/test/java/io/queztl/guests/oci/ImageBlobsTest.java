@@ -1,17 +1,23 @@
 package io.queztl.guests.oci;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.ImageReference;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.zip.GZIPInputStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -111,5 +117,41 @@ class ImageBlobsTest {
         byte[] config = Files.readAllBytes(base.disk().resolveSibling("config.json"));
         Path plain = Files.write(folder.resolve("layer.tar"), lower);
         assertThat(store.make(config, List.of(plain), OWN).digest()).isEqualTo(base.digest());
+    }
+
+    private String importArchive(byte[] archive) {
+        return store.importArchive(
+                new ByteArrayInputStream(archive),
+                layer ->
+                        "{\"rootfs\":{\"diff_ids\":[\"%s\"]}}"
+                                .formatted(layer)
+                                .getBytes(StandardCharsets.UTF_8),
+                OWN);
+    }
+
+    @Test
+    void importedLayer_isTheWholeArchive_withItsPadding() throws IOException {
+        byte[] archive = Arrays.copyOf(FakeImages.tar("a", "x".repeat(3_000_001)), 4 << 20);
+        String id = importArchive(archive);
+
+        ImageStore.Image image = store.stored(OWN);
+        assertThat(Blob.of(image.disk().resolveSibling("config.json")).digest()).isEqualTo(id);
+        assertThat(layers(image))
+                .containsExactly(new Layer(Blob.of(lowest(image)), Digest.of(archive), 3_000_001));
+        try (InputStream in = new GZIPInputStream(Files.newInputStream(lowest(image)))) {
+            assertThat(in).hasBinaryContent(archive);
+        }
+    }
+
+    @Test
+    void truncatedImport_keepsTheOldImage_andLeavesNoFiles() {
+        importArchive(lower);
+        assertThatThrownBy(() -> importArchive(Arrays.copyOf(lower, 514)))
+                .hasMessageContaining("it ends in the middle of a file");
+        assertThat(layers(store.stored(OWN)))
+                .extracting(Layer::diffId)
+                .containsExactly(Digest.of(lower));
+        assertThat(new CacheFolder(folder).folder("runs"))
+                .isDirectoryNotContaining(Files::isDirectory);
     }
 }
