@@ -68,6 +68,19 @@ public final class MigrationHost {
         return ProcessHandle.of(Long.parseLong(Files.readString(file))).orElseThrow();
     }
 
+    /** The same, but fails with the errors of a command that ends first. */
+    ProcessHandle reached(String step, Process command) throws Exception {
+        await(
+                step,
+                () -> !command.isAlive() || Files.exists(checkpoints.resolve(step + ".reached")));
+        if (!command.isAlive()) {
+            throw new AssertionError(
+                    "the command ended before %s: %s"
+                            .formatted(step, command.errorReader().readAllAsString()));
+        }
+        return reached(step);
+    }
+
     void release(String step) throws IOException {
         Files.deleteIfExists(checkpoints.resolve(step + ".reached"));
         Files.delete(checkpoints.resolve(step));

@@ -87,7 +87,7 @@ class SameNodeMigrationTest extends TwoHostsFixture {
         for (String step : List.of("target-pre-copy", "target-go")) {
             a.hold(step);
             Process migrate = a.cli.builder("migrate", "vm").start();
-            a.reached(step).destroyForcibly();
+            a.reached(step, migrate).destroyForcibly();
             a.release(step);
             assertThat(migrate.waitFor()).as(step).isEqualTo(4);
             a.exec("vm", "echo %s >>/file; busybox sync".formatted(step));
@@ -95,7 +95,7 @@ class SameNodeMigrationTest extends TwoHostsFixture {
         }
         a.hold("source-pre-copy");
         Process migrate = a.cli.builder("migrate", "vm").start();
-        a.reached("source-pre-copy");
+        a.reached("source-pre-copy", migrate);
         a.cli.refused(12, "is migrating", "migrate", "vm");
         migrate.destroyForcibly().waitFor();
         a.release("source-pre-copy");

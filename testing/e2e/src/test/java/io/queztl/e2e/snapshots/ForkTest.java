@@ -78,7 +78,7 @@ class ForkTest extends OwnFoldersFixture {
         String kernel = TinyKernel.LOOP.write(folder).toString();
         String port = "--port=x=" + folder.resolve("x.sock");
         own.done("run", "-d", "--name=a", "--memory=16M", port, "--kernel", kernel);
-        own.refused(12, "x.sock of a port; start the VM without it", "fork", "a", "-n", "2");
+        own.refused(12, "x.sock; create the VM without it", "fork", "a", "-n", "2");
         own.refused(2, "invalid number of copies 0", "fork", "a", "-n", "0");
         own.refused(2, "invalid VM name", "fork", "a", "--name", "/");
         assertThat(own.done("ps", "-q")).isEqualTo("a\n");

@@ -188,7 +188,12 @@ class MomentsTest {
             String look =
                     "systemctl list-units --state=failed --plain --no-legend; dmesg"
                             + " | grep -E 'EXT4-fs error|I/O error|Oops|unable to|protection fault'";
-            assertThat(own.run("exec", "a", "sh", "-c", look).out()).isEmpty();
+            assertThat(own.run("exec", "a", "sh", "-c", look).out())
+                    .as(
+                            "%s",
+                            own.run("exec", "a", "journalctl", "-n", "40", "-o", "short-monotonic")
+                                    .out())
+                    .isEmpty();
             SavedDisk.checkDebian(own.snapshot(count.snapshot()), folder);
             own.done("exec", "a", "touch", "/tmp/stop");
             vm.await(MomentsWork.UNMOUNTED);
