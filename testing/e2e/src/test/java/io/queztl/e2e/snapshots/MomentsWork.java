@@ -79,6 +79,8 @@ final class MomentsWork implements AutoCloseable {
             # middle of a login it would leave a unit that has failed.
             until systemctl -q is-active 'session-*.scope'; do sleep 1; done
             systemctl stop serial-getty@ttyS0
+            # In the interpreter, the rest of the logout would exceed the 90 s that systemd allows.
+            while systemctl -q is-active user-0.slice; do sleep 1; done
             exec >/dev/ttyS0 2>&1
             %1$s talk 10.0.2.2 %2$d & chains=$!
             """;
