@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
+import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.testkit.random.Seeds;
 import java.io.IOException;
@@ -45,6 +46,7 @@ class ExamplesTest {
 
     /** A new example says what it must do; one that is gone from the pages is deleted there. */
     @Test
+    @Journey("the manual")
     void expectations_areThoseOfThePages() throws IOException {
         Set<String> shown = new TreeSet<>();
         PageExamples.of(CHECKOUT).forEach(group -> shown.addAll(group.commands()));
