@@ -243,8 +243,8 @@ static void run_bits(int place)
 
 static long guarded;
 
-#define SPIN_LOCK(bits)                                                                            \
-    static void xchg##bits(int k)                                                                  \
+#define SPIN_LOCK(name, bits, release)                                                             \
+    static void name(int k)                                                                        \
     {                                                                                              \
         volatile uint##bits##_t *lock = (uint##bits##_t *) operand;                                \
         for (int i = 0; i < iterations; i++) {                                                     \
@@ -257,12 +257,17 @@ static long guarded;
                     __builtin_ia32_pause();                                                        \
             }                                                                                      \
             guarded++;                                                                             \
-            __asm__ volatile("mov %1, %0" : "=m"(*lock) : "r"((uint##bits##_t) 0) : "memory");     \
+            __asm__ volatile(release " %0, %1" : "+r"(value), "+m"(*lock) : : "memory");           \
         }                                                                                          \
     }
-SPIN_LOCK(8)
-SPIN_LOCK(32)
-SPIN_LOCK(64)
+SPIN_LOCK(xchg8, 8, "mov")
+SPIN_LOCK(xchg32, 32, "mov")
+SPIN_LOCK(xchg64, 64, "mov")
+/*
+ * A plain store across cache lines is not atomic (Intel SDM 3A, "Guaranteed Atomic Operations").
+ * An XCHG between its halves would leave the lock taken for ever, on hardware too.
+ */
+SPIN_LOCK(xchg64_split, 64, "xchg")
 
 static void run_spin_lock(const char *name, void (*work)(int), int offset)
 {
@@ -349,7 +354,7 @@ void atomicity(int count)
     run_cmpxchg16b();
     run_overlapping("overlapping+split8", 8);
     run_overlapping("overlapping+page", PAGE);
-    run_spin_lock("xchg64+page", xchg64, PAGE - 3);
+    run_spin_lock("xchg64+page", xchg64_split, PAGE - 3);
     iterations = count;
     run_spin_lock("xchg8", xchg8, 67);
     run_spin_lock("xchg32", xchg32, 64);
