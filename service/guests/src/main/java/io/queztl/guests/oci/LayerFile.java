@@ -77,7 +77,7 @@ final class LayerFile {
             TarReader.read(in, tree);
             in.transferTo(OutputStream.nullOutputStream());
         } catch (ZipException | EOFException e) {
-            throw new IOException("its compressed data is damaged", e);
+            throw damaged(e);
         }
         if (!digest.isEmpty() && !Digest.end(sum).equals(digest)) {
             throw new IOException("its unpacked contents do not match their digest");
@@ -94,8 +94,16 @@ final class LayerFile {
             throws IOException {
         InputStream in = new Tee(new Limited(archive), copy);
         tree.nextLayer();
-        TarReader.read(in, tree);
-        in.transferTo(OutputStream.nullOutputStream());
+        try {
+            TarReader.read(in, tree);
+            in.transferTo(OutputStream.nullOutputStream());
+        } catch (ZipException | EOFException e) {
+            throw damaged(e);
+        }
+    }
+
+    private static IOException damaged(IOException cause) {
+        return new IOException("its compressed data is damaged", cause);
     }
 
     /** Copies all that is read or skipped. */

@@ -144,6 +144,16 @@ class ImageBlobsTest {
     }
 
     @Test
+    void importOfTruncatedGzip_saysThatItIsDamaged() throws IOException {
+        byte[] gzip = Files.readAllBytes(lowest(base));
+        try (InputStream in =
+                new GZIPInputStream(new ByteArrayInputStream(gzip, 0, gzip.length / 2))) {
+            assertThatThrownBy(() -> store.importArchive(in, _ -> new byte[0], OWN))
+                    .hasMessageContaining("its compressed data is damaged");
+        }
+    }
+
+    @Test
     void truncatedImport_keepsTheOldImage_andLeavesNoFiles() {
         importArchive(lower);
         assertThatThrownBy(() -> importArchive(Arrays.copyOf(lower, 514)))
