@@ -23,6 +23,12 @@ public interface Replication {
     /** Returns Raft's current term, or 0 unless this member's Raft server runs for a seat. */
     long term(long seat);
 
+    /**
+     * Returns Ratis's stored configuration entry in Base64; empty unless the server of a seat runs
+     * and has one.
+     */
+    String configuration(long seat);
+
     /** Returns what this member has, as soon as that is more or the time is over. */
     Update follow(long position, Duration timeout) throws InterruptedException;
 }

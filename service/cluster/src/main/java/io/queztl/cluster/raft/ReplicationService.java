@@ -7,7 +7,9 @@ import io.queztl.cluster.replica.Entry;
 import io.queztl.cluster.replica.Replica;
 import io.queztl.cluster.replica.Update;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.time.Duration;
+import java.util.Base64;
 import org.jspecify.annotations.Nullable;
 
 /** Serves this member's ledger, and on the leader its Raft server. */
@@ -85,6 +87,24 @@ final class ReplicationService implements Replication {
     @Override
     public long term(long seat) {
         return duty.voter() instanceof Voter voter && voter.seat() == seat ? voter.term() : 0;
+    }
+
+    @Override
+    public String configuration(long seat) {
+        if (!(duty.voter() instanceof Voter voter)
+                || voter.seat() != seat
+                || !Files.exists(voter.configurationFile())) {
+            return "";
+        }
+        try {
+            return Base64.getEncoder()
+                    .encodeToString(Files.readAllBytes(voter.configurationFile()));
+        } catch (IOException e) {
+            throw new CommandException(
+                    ErrorCode.UNAVAILABLE,
+                    "cannot read Raft's configuration: " + e.getMessage(),
+                    e);
+        }
     }
 
     @Override

@@ -201,6 +201,26 @@ final class Voter implements AutoCloseable {
                 .collect(Collectors.toSet());
     }
 
+    /** Returns whether a seat is among the voters of this server's configuration. */
+    boolean knows(String name, long number) {
+        return division.getRaftConf().getCurrentPeers().stream()
+                .anyMatch(peer -> id(peer.getId()).equals(new LeaderCheck.Id(name, number)));
+    }
+
+    /** Returns the log index of this server's configuration. */
+    long configurationIndex() {
+        return division.getRaftConf().getLogEntryIndex();
+    }
+
+    /** Returns the file from which Ratis reads a configuration entry when it starts. */
+    Path configurationFile() {
+        return division.getRaftStorage()
+                .getStorageDir()
+                .getCurrentDir()
+                .toPath()
+                .resolve("raft-meta.conf");
+    }
+
     /** Waits until a majority has confirmed this leader, and all committed entries are applied. */
     void confirm() throws IOException, InterruptedException {
         long term = leaderTerm();

@@ -5,6 +5,7 @@ import io.queztl.base.files.FileTrees;
 import io.queztl.cluster.replica.Ledger;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.Seat;
+import io.queztl.linux.DurableFiles;
 import io.queztl.linux.Log;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -256,6 +257,14 @@ final class VoterDuty {
                 pause(seat);
                 return;
             }
+        }
+        if (voter instanceof Voter running
+                && MissedConfiguration.fetch(node, ledger.state(), running)
+                        instanceof byte[] entry) {
+            Path file = running.configurationFile();
+            stop();
+            DurableFiles.write(file, entry);
+            node.log().accept("this node has learned of voters that were added while it was away.");
         }
         if (clearedFor != number) {
             // After a crash the file must not name a seat whose log is deleted.

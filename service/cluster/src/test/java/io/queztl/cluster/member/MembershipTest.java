@@ -208,6 +208,35 @@ class MembershipTest extends NodesFixture {
         assertThat(a.store().latest().roster().tokens()).containsKey("by c");
     }
 
+    @Test
+    @SecondCase
+    void voterThatWasAway_electsAVoterThatItsLogLacks() throws Exception {
+        TestNode a = founder();
+        TestNode b = joined(a);
+        TestNode c = joined(a);
+        c.stop();
+        TestNode d = joined(a);
+        TestNode e = joined(a);
+        await("five voters", () -> a.voters().size() == 5);
+        a.store().commit(mark("last"));
+        await("all logs", () -> has(d, "last") && has(e, "last"));
+        for (TestNode node : List.of(a, b, d, e)) {
+            node.stop();
+        }
+
+        // Without a leader, c gets the ledger with the new keys, but no entries of Raft's log.
+        a.start();
+        c.start();
+        await("the ledger", () -> has(c, "last"));
+        a.stop();
+
+        d.start();
+        e.start();
+        await("a quorum", () -> c.status().quorum());
+        assertThat(c.store().commit(mark("by c")).roster().tokens()).containsKey("last");
+        assertThat(c.log).anyMatch(line -> line.contains("added while it was away"));
+    }
+
     private static long bytesOfLog(TestNode node) throws Exception {
         try (Stream<Path> files = Files.walk(node.files().resolve("raft"))) {
             return files.filter(file -> String.valueOf(file.getFileName()).startsWith("log_"))
