@@ -155,6 +155,47 @@ static int appended_code_sees_the_guests_cpu(void) {
            append_cpuid(written, called, 0);
 }
 
+static void move_to(int cpu) {
+    cpu_set_t set;
+    CPU_ZERO(&set);
+    CPU_SET(cpu % sysconf(_SC_NPROCESSORS_ONLN), &set);
+    sched_setaffinity(0, sizeof set, &set);
+}
+
+/* Runs a function on CPU 1, in a process that begins and ends on CPU 0. */
+static int visit_other_cpu(int (*function)(void)) {
+    int status;
+    move_to(0);
+    if (!fork()) {
+        move_to(1);
+        int good = function();
+        move_to(0);
+        _exit(!good);
+    }
+    wait(&status);
+    return !status;
+}
+
+static int rewrite_often(void) {
+    uint8_t *code = pages(1, PROT_READ | PROT_WRITE | PROT_EXEC, MAP_PRIVATE);
+    return rewrite_and_call(code, code, 1);
+}
+
+static void *occupy_other_cpu(void *unused) {
+    for (move_to(1);;) sched_yield();
+}
+
+/* The second process often gets the first one's top-level page table, unnoticed by a busy CPU 1. */
+static int successor_of_a_jit_sees_the_guests_cpu(void) {
+    pthread_t thread;
+    pthread_create(&thread, NULL, occupy_other_cpu, NULL);
+    for (int i = 0; i < 4; i++) {
+        if (!visit_other_cpu(rewrite_often)) return 0;
+        if (!visit_other_cpu(appended_code_sees_the_guests_cpu)) return 0;
+    }
+    return 1;
+}
+
 static volatile long *counter;
 static volatile int done;
 
@@ -341,6 +382,7 @@ int main(int count, char **arguments) {
     CHECK(rewritten_code_runs);
     CHECK(code_rewritten_through_another_address_runs);
     CHECK(appended_code_sees_the_guests_cpu);
+    CHECK(successor_of_a_jit_sees_the_guests_cpu);
     CHECK(other_threads_lose_rights_at_once);
     CHECK(unmapped_pages_are_gone);
     CHECK(forked_processes_have_their_own_memory);

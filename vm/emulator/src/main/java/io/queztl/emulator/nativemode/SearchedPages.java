@@ -1,7 +1,9 @@
 package io.queztl.emulator.nativemode;
 
 import io.queztl.emulator.cpu.Cpu;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
 
@@ -19,33 +21,50 @@ final class SearchedPages {
     /** Bounds the heap that a guest can make a vCPU use. */
     private static final int MAX_PAGES = 1 << 14;
 
-    /** Takes the right to execute from a page. */
-    interface Withdrawal {
-        /** Returns false if the address no longer has that page. */
-        boolean withdraw(long address, long physical);
+    /** The mappings of the sandboxed process. */
+    interface Mappings {
+        /** Whether an address has a page. */
+        boolean has(long address, long physical);
+
+        /** Takes the right to execute from a page. */
+        void withdraw(long address);
     }
 
     private record Page(long address, long physical, BooleanSupplier isUnchanged) {}
 
     private final Cpu c;
-    private final Withdrawal withdrawal;
+    private final Mappings mappings;
     private final Map<Long, Page> byAddress = new HashMap<>();
-    private int rewrites;
+    private final List<Page> rewrites = new ArrayList<>();
     private int changesSeen;
 
-    SearchedPages(Cpu c, Withdrawal withdrawal) {
+    SearchedPages(Cpu c, Mappings mappings) {
         this.c = c;
-        this.withdrawal = withdrawal;
+        this.mappings = mappings;
     }
 
     void clear() {
         byAddress.clear();
-        rewrites = 0;
+        rewrites.clear();
+    }
+
+    /**
+     * Starts the count of writes anew once their pages are all unmapped. A forked process may have
+     * got the root of one that ended on another vCPU, and must not inherit that count.
+     */
+    void forgetUnmapped() {
+        for (int n = 0; n < rewrites.size(); n++) {
+            Page page = rewrites.get(n);
+            if (mappings.has(page.address, page.physical)) {
+                return;
+            }
+        }
+        rewrites.clear();
     }
 
     /** Whether further pages can be watched. */
     boolean isOpen() {
-        return rewrites < MAX_REWRITES && byAddress.size() < MAX_PAGES;
+        return rewrites.size() < MAX_REWRITES && byAddress.size() < MAX_PAGES;
     }
 
     /**
@@ -63,7 +82,7 @@ final class SearchedPages {
         if (changes != changesSeen) {
             changesSeen = changes;
             byAddress.values().removeIf(this::withdrawIfWritten);
-            if (rewrites >= MAX_REWRITES) {
+            if (rewrites.size() >= MAX_REWRITES) {
                 byAddress.clear();
             }
         }
@@ -71,8 +90,9 @@ final class SearchedPages {
 
     private boolean withdrawIfWritten(Page page) {
         boolean written = !page.isUnchanged.getAsBoolean();
-        if (written && withdrawal.withdraw(page.address, page.physical)) {
-            rewrites++;
+        if (written && mappings.has(page.address, page.physical)) {
+            mappings.withdraw(page.address);
+            rewrites.add(page);
         }
         return written;
     }

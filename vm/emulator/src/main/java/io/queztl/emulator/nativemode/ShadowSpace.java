@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * flushes them. A flush only marks what to compare with the guest's page tables before guest code
  * starts again, so pages that have not changed stay mapped.
  */
-final class ShadowSpace {
+final class ShadowSpace implements SearchedPages.Mappings {
     /**
      * Beside the host's rights: the page would be executable but for {@link SensitiveInstructions}.
      */
@@ -90,7 +90,7 @@ final class ShadowSpace {
         stage = c.shared.memory.secondStage();
         held = c.remote instanceof RemotePages remote ? new HeldPages(remote) : null;
         patched = new PatchedPages(c, process, sensitive, this::unmapCopy);
-        searched = new SearchedPages(c, this::withdraw);
+        searched = new SearchedPages(c, this);
     }
 
     /** Unmaps everything, for another address space. */
@@ -151,6 +151,7 @@ final class ShadowSpace {
         }
         if (stale) {
             process.eraseFrames();
+            searched.forgetUnmapped();
         }
         flushed.clear();
         stale = false;
@@ -373,17 +374,20 @@ final class ShadowSpace {
         return rights | (sensitive.areIn(address, ramOffset) ? SENSITIVE : HostAbi.EXECUTE);
     }
 
-    private boolean withdraw(long address, long physical) {
+    @Override
+    public boolean has(long address, long physical) {
+        ShadowTable t = find(address);
+        return t != null && (t.pages[ShadowTable.index(address)] & GuestTables.ADDRESS) == physical;
+    }
+
+    @Override
+    public void withdraw(long address) {
         ShadowTable t = find(address);
         int index = ShadowTable.index(address);
-        if (t == null || (t.pages[index] & GuestTables.ADDRESS) != physical) {
-            return false;
-        }
-        if ((t.rights[index] & (HostAbi.EXECUTE | PATCHED)) == HostAbi.EXECUTE) {
+        if (t != null && (t.rights[index] & (HostAbi.EXECUTE | PATCHED)) == HostAbi.EXECUTE) {
             t.rights[index] &= ~HostAbi.EXECUTE;
             process.protect(address, t.rights[index] & HOST_RIGHTS);
         }
-        return true;
     }
 
     private static void forget(ShadowTable t, int index) {
