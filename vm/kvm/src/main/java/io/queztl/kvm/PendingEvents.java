@@ -97,8 +97,10 @@ final class PendingEvents {
                 }
                 case NMI -> e.set(JAVA_BYTE, NMI, one);
             }
+            // The software CPU can be saved after STI and HLT with the shadow still set. KVM would
+            // never wake such a vCPU.
             int shadow =
-                    switch (events.shadow()) {
+                    switch (events.halted() ? Shadow.NONE : events.shadow()) {
                         case NONE -> 0;
                         case STI -> SHADOW_STI;
                         case MOV_SS -> SHADOW_MOV_SS;

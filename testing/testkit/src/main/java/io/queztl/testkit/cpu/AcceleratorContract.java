@@ -8,6 +8,7 @@ import io.queztl.machine.bus.BusDevice;
 import io.queztl.machine.cpu.Accelerator;
 import io.queztl.machine.cpu.CpuModel;
 import io.queztl.machine.cpu.CpuState;
+import io.queztl.machine.cpu.EventInFlight;
 import io.queztl.machine.cpu.Feature;
 import io.queztl.machine.cpu.GeneralRegisters;
 import io.queztl.machine.cpu.VcpuExit;
@@ -483,6 +484,37 @@ public abstract class AcceleratorContract extends WrittenPagesContract {
 
     /** For what else is known of a VM that has had one edge often, and other messages once. */
     protected void checkAfterMessages(VmCpus cpus) {}
+
+    @Test
+    void vcpuSavedRightAfterStiAndHlt_wakesForAnInterrupt() throws Exception {
+        try (TestMachine m = new TestMachine(accelerator(), 1)) {
+            m.handler(0x40, COUNT_AND_END);
+            m.start(0, WAIT);
+            for (int tries = 0; tries < 1000 && !m.vcpu(0).state().events().halted(); tries++) {
+                try (VcpuRunner _ = new VcpuRunner(m.vcpu(0))) {
+                    Thread.sleep(20);
+                }
+            }
+            CpuState state = m.vcpu(0).state();
+            assertThat(state.events().halted()).isTrue();
+            m.vcpu(0)
+                    .restore(
+                            state.with(
+                                    new CpuState.Events(
+                                            true,
+                                            false,
+                                            false,
+                                            -1,
+                                            false,
+                                            false,
+                                            CpuState.Shadow.STI,
+                                            EventInFlight.NONE,
+                                            false)));
+            m.run(0);
+            assertThat(m.cpus.apics().deliver(MESSAGES, 0x40)).isTrue();
+            await(() -> m.memory.read64(COUNTER) == 1);
+        }
+    }
 
     @Test
     void messages_wakeAHaltedVcpu_andLevelTriggeredOnesSayWhenTheyEnd() throws Exception {
