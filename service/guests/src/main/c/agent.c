@@ -346,7 +346,11 @@ static int begin(int count, char **words)
     if (count > 2 && same(words[1], "-m")) return search_memory(words + 2, count - 2);
     if (count == 2 && same(words[1], "-f")) return freeze_file_systems();
     if (count == 2 && starts(words[1], "-e")) return replay_changes(words[1] + 2);
-    if (count == 2 && starts(words[1], "-w")) return refresh_files(words[1] + 2);
+    if (count == 2 && starts(words[1], "-w")) {
+        /* Else systemd's shutdown waits 90 s for it (systemd.io, "Storage Daemons for the Root File System"). */
+        words[0][0] = '@';
+        return refresh_files(words[1] + 2);
+    }
     if (count >= 2 && same(words[1], "-r")) return relay(words + 2, count - 2);
     if (count == 3 && same(words[1], "-i")) {
         const char *command = words[2];
