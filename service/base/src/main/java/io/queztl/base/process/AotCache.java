@@ -34,10 +34,6 @@ public final class AotCache {
 
     private static final String OPTION = "-XX:AOTCache=";
 
-    /** A JVM that rejects the cache runs without it, and need not say so. */
-    private static final List<String> QUIET =
-            List.of("-Xlog:disable", "-Xlog:all=error,aot*=off:stderr");
-
     private static final String TRAINING_MAIN = "io.queztl.runner.TrainingMain";
 
     /** A training run that has not ended after this time has failed. */
@@ -117,7 +113,6 @@ public final class AotCache {
                 && !command.isEmpty()
                 && command.stream().noneMatch(argument -> argument.startsWith(OPTION))
                 && file.toFile().length() > 0) {
-            command.addAll(1, QUIET);
             command.add(1, OPTION + file);
         }
     }
@@ -125,8 +120,8 @@ public final class AotCache {
     /** Removes the script's caches from a command. */
     static void removeFrom(List<String> command) {
         String file = System.getProperty(FILE);
-        if (file != null && command.removeAll(all(file).map(each -> OPTION + each).toList())) {
-            command.removeAll(QUIET);
+        if (file != null) {
+            command.removeAll(all(file).map(each -> OPTION + each).toList());
         }
     }
 

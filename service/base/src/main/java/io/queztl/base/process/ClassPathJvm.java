@@ -40,6 +40,8 @@ final class ClassPathJvm {
                     "-Djava.lang.invoke.MethodHandle.CUSTOMIZE_THRESHOLD=-1",
                     "-Djdk.reflect.useNativeAccessorOnly=true",
                     "--sun-misc-unsafe-memory-access=allow",
+                    "-Xlog:all=off",
+                    "-Xlog:all=error,aot*=off:stderr",
                     "-XX:+UnlockDiagnosticVMOptions",
                     "-XX:-DisplayVMOutput",
                     "-XX:-DontCompileHugeMethods",

@@ -41,7 +41,7 @@ class AotCacheTest {
         assertThat(command)
                 .startsWith("java", "-XX:AOTCache=" + cache)
                 .endsWith("-m", "x")
-                .hasSize(6);
+                .hasSize(4);
     }
 
     @Test

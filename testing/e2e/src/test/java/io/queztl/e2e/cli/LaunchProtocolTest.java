@@ -7,6 +7,7 @@ import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.TinyKernel;
+import io.queztl.e2e.support.Tool;
 import io.queztl.runner.ExitStatus;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
@@ -34,7 +35,6 @@ class LaunchProtocolTest extends OwnFoldersFixture {
             throws Exception {
         ProcessBuilder builder =
                 new OwnFolders(folder, launcher.command(List.of())).builder(arguments);
-        // With a cache, the launcher's own options turn off all logs but those of this variable.
         builder.environment()
                 .put(
                         "_JAVA_OPTIONS",
@@ -85,6 +85,20 @@ class LaunchProtocolTest extends OwnFoldersFixture {
         assertThat(own.done("logs", "a")).doesNotContain("port 80");
         assertThat(classesOf("io.queztl.cli.RunnerEntry "))
                 .noneMatch(LaunchProtocolTest::isOfFrontEnd);
+    }
+
+    /** Containers that share /tmp have equal process ids, of which the JVM warns. */
+    @Test
+    void warningOfTheJvm_isNoPartOfTheOutput() throws Exception {
+        String script =
+                """
+                file=/tmp/hsperfdata_$(id -un)/$$
+                mkdir -p -m 755 "${file%/*}" && exec 7>"$file" && flock 7 && exec "$@"
+                """;
+        ProcessBuilder builder =
+                new OwnFolders(folder, WITHOUT_CACHE.command(List.of())).builder("ps", "-q");
+        builder.command().addAll(0, List.of("sh", "-c", script, "sh"));
+        assertThat(Tool.run(builder)).isEmpty();
     }
 
     @Test
