@@ -117,7 +117,14 @@ public final class AcceleratorPolicy {
         try {
             Finding finding = host.finding(false);
             if (finding.fitness() == Fitness.UNUSABLE) {
-                throw new AcceleratorException(finding.explanation());
+                // A snapshot keeps the option, which the user need not have given now.
+                String advice =
+                        spec.guest() instanceof Guest.Saved
+                                        && history.cpu() == null
+                                        && !CpuModelName.isHost(spec.cpuModel())
+                                ? " To restore the snapshot without KVM, use '--accel software'."
+                                : "";
+                throw new AcceleratorException(finding.explanation() + advice);
             }
             Accelerator kvm = host.open(spec.cpus());
             CpuRequirements cpu = requirements(spec, history);

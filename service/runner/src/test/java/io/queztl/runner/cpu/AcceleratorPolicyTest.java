@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import io.queztl.api.spec.AcceleratorChoice;
 import io.queztl.api.spec.DebugOptions;
+import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecBuilder;
 import io.queztl.base.CommandException;
@@ -151,6 +152,15 @@ class AcceleratorPolicyTest {
         assertThat(decide()).isEqualTo(new Decision(null, "a step has failed", true));
         assertThat(decide(AcceleratorPolicyTest::demandKvm).kvm()).isNotNull();
         assertThat(notices).isEmpty();
+    }
+
+    @Test
+    void snapshotThatDemandsKvm_onAHostWithout_namesTheOption() {
+        finding = new Finding(Fitness.UNUSABLE, true, "no device.");
+        Guest saved = new Guest.Saved(folder, PoolKey.anyVm().guest(), false, null);
+        assertThatThrownBy(() -> decide(spec -> demandKvm(spec).guest(saved)))
+                .hasMessageStartingWith("--accel kvm: no device. ")
+                .hasMessageEndingWith("use '--accel software'.");
     }
 
     @Test
