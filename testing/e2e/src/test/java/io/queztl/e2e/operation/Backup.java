@@ -31,6 +31,9 @@ final class Backup {
 
     boolean protectedByUser;
 
+    /** About when it was begun, if only a listing has shown it; null if a reply has reported it. */
+    @Nullable Instant attempted;
+
     /**
      * A volume in it.
      *

@@ -26,7 +26,11 @@ class ModelTest {
     }
 
     private Backup backup(String name, String vm, int hours) {
-        String taken = NOON.plus(Duration.ofHours(hours)).toString();
+        return backup(name, vm, NOON.plus(Duration.ofHours(hours)));
+    }
+
+    private Backup backup(String name, String vm, Instant time) {
+        String taken = time.toString();
         JsonNode listed = Rest.JSON.valueToTree(Map.of("name", name, "id", vm, "taken", taken));
         Backup backup = new Backup(listed, null, NOON, NOON);
         shelf.backups.put(name, backup);
@@ -53,6 +57,17 @@ class ModelTest {
         guarded.protectedByUser = true;
         assertThat(lostIfAllAreGone(Keep.ALL)).containsExactly("kept", "protected");
         assertThat(shelf.lost(Set.of("kept", "protected"), NOON)).isEmpty();
+    }
+
+    @Test
+    void unreportedAttempt_goesOnlyAfterADeletion_andForItsSuccessor() {
+        backup("reported", "db", 0);
+        backup("attempt", "db", 0).attempted = NOON.minus(Shelf.TURN);
+        backup("successor", "db", NOON.plusSeconds(3));
+        assertThat(shelf.lost(Set.of("successor"), NOON)).containsExactly("reported", "attempt");
+        shelf.deletion = NOON.plusSeconds(1);
+        assertThat(shelf.lost(Set.of("successor"), NOON)).containsExactly("reported");
+        assertThat(shelf.lost(Set.of("reported"), NOON)).containsExactly("attempt", "successor");
     }
 
     @Test

@@ -185,7 +185,13 @@ final class Observer {
     /** Describes a backup of a schedule, or of a request that had no reply. */
     private Backup discovered(JsonNode entry) {
         Instant taken = site.clocks.when(Instant.parse(entry.path("taken").asString()));
-        return new Backup(
-                entry, model.vms.get(entry.path("id").asString()), taken.minus(Shelf.TURN), taken);
+        Backup backup =
+                new Backup(
+                        entry,
+                        model.vms.get(entry.path("id").asString()),
+                        taken.minus(Shelf.TURN),
+                        taken);
+        backup.attempted = taken.minus(Shelf.TURN);
+        return backup;
     }
 }

@@ -67,8 +67,26 @@ final class Shelf {
     List<String> lost(Set<String> listed, Instant latest) {
         return backups.values().stream()
                 .filter(each -> !listed.contains(each.name) && !mayGo(each, latest))
+                .filter(each -> !isRepeated(each, listed))
                 .map(each -> each.name)
                 .toList();
+    }
+
+    /** A writer replaces an attempt that raced with a deletion (docs/formats/backups.md). */
+    private boolean isRepeated(Backup attempt, Set<String> listed) {
+        Predicate<Backup> replaces =
+                each ->
+                        each.id.equals(attempt.id)
+                                && each.schedule.equals(attempt.schedule)
+                                && each.taken.isAfter(attempt.taken)
+                                && each.taken.isBefore(attempt.taken.plus(TURN));
+        return !attempt.protectedByUser
+                && attempt.attempted instanceof Instant begun
+                && deletion.isAfter(begun)
+                && deletion.isBefore(begun.plus(TURN.multipliedBy(2)))
+                && backups.values().stream()
+                        .filter(each -> listed.contains(each.name))
+                        .anyMatch(replaces);
     }
 
     private boolean mayGo(Backup backup, Instant latest) {
