@@ -11,6 +11,9 @@ record FileSteps(Random random, Names names, String name) {
     /** Other files are the engines' own. */
     private static final String COMPARED = "/?(data|www)(/.*)?";
 
+    /** The mode of a symbolic link in Docker's API. */
+    private static final String LINK_MODE = String.valueOf(1 << 27 | 0777);
+
     private String folder() {
         return Names.any(random, List.of("/data", "/data", "/vol"));
     }
@@ -146,6 +149,9 @@ record FileSteps(Random random, Names names, String name) {
                                                                 .replace('_', '/'))),
                                 "/name",
                                 "/mode");
+                        if (seen.get("mode").equals(LINK_MODE)) {
+                            seen.circumstance("a link");
+                        }
                     }
                 });
     }
