@@ -141,7 +141,7 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
             if (waited > TimeUnit.SECONDS.toNanos(most)
                     || waited > timeout && waited - (HostDelay.nanos() - delay) > timeout) {
                 throw new ControlException(
-                        "the agent in the guest does not answer: the guest is still booting, or has no agent or an outdated one.");
+                        "the agent in the guest does not answer: the guest is still booting, or its agent is missing, outdated or has crashed.");
             }
             Thread.sleep(Math.clamp(TimeUnit.NANOSECONDS.toMillis(waited) / 8, 1, POLL_MILLIS));
         }
