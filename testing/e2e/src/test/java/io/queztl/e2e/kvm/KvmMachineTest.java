@@ -29,6 +29,33 @@ import org.junit.jupiter.api.io.TempDir;
 class KvmMachineTest {
     private static final String DISK = "3G";
 
+    private static final String JOB =
+            """
+            queztl() { %s %s "$@" </dev/null; }
+            export XDG_CACHE_HOME=/job/cache XDG_DATA_HOME=/job/cache/data TMPDIR=/tmp
+            mkdir cache
+            mount -t ext4 /dev/vdc cache
+            mkdir -p cache/data
+            chown -R 0:0 cache
+            %s
+            umount cache || mount -o remount,ro cache
+            """;
+
+    /** In the guest. A reboot would have ended the unit "work". */
+    private static final String ASK =
+            "sleep 2; echo services: $(systemctl is-active ssh work); cat /root/steps";
+
+    private static final String BACK =
+            """
+            for name in idle busy; do
+                echo restoring $name
+                queztl restore -d --accel kvm --name $name $name
+                queztl exec $name sh -c '%s' || queztl logs $name
+                queztl stop --force $name
+            done
+            """
+                    .formatted(ASK);
+
     @TempDir private Path folder = Path.of("");
 
     private static String script() throws IOException {
@@ -57,43 +84,97 @@ class KvmMachineTest {
         return image;
     }
 
-    @Test
-    void image_runs_andDebianGoesFromKvmToTheSoftwareCpuAndBack() throws Exception {
-        Prerequisites.require(KvmBed.isPossible(), "there is no QEMU to emulate a host with KVM");
-        Path job = Files.createDirectory(folder.resolve("job"));
-        Path cache = Files.createDirectory(folder.resolve("cache"));
-        String image = prepare(cache);
-        String disk = job.resolve("disk.img").toString();
-        String _ =
-                Tool.run(
-                        new ProcessBuilder(
-                                Tool.find("mke2fs").toString(),
-                                "-q",
-                                "-t",
-                                "ext4",
-                                "-d",
-                                cache.toString(),
-                                disk,
-                                DISK));
-
+    /** Runs a script in a new machine, whose disk is a copy of its cache folder. */
+    private String runWithKvm(Path job, Path cache, String script) throws Exception {
+        String disk = Files.createDirectory(job).resolve("disk.img").toString();
+        Tool.run(Tool.find("mke2fs").toString(), "-qtext4", "-d" + cache, disk, DISK);
         KvmBed bed = new KvmBed(job).withAll();
         if (KvmBed.isQemu()) {
             bed.env("KVM_BED_CPU", KvmBed.QEMU_WITHOUT_XSAVE);
             bed.env("KVM_BED_EMULATOR", "scripts/qemu.sh");
         }
-        String queztl = "queztl() { %s %s \"$@\" </dev/null; }\n";
-        KvmBed.Result result =
-                bed.script(
-                        queztl.formatted(bed.java(600), Main.class.getName())
-                                + script().replace("IMAGE", image));
-
-        String printed = result.printed();
+        String printed =
+                bed.script(JOB.formatted(bed.java(600), Main.class.getName(), script)).printed();
         System.out.print(printed);
+        return printed;
+    }
+
+    /** The guest's disk stays sparse, which it would not with the command rdump. */
+    private static void copySnapshot(Path job, Path target) throws Exception {
+        String script =
+                """
+                set -eo pipefail
+                umask 077
+                mkdir -p "$2"
+                from=/data/queztl/snapshots/${2##*/}
+                for name in $("$0" -R "ls -p $from" "$1" | grep '^/[0-9]*/10' | cut -d/ -f6); do
+                    "$0" -R "cat $from/$name" "$1" | cp --sparse=always /dev/stdin "$2/$name"
+                done
+                """;
+        Tool.run(
+                "bash",
+                "-c",
+                script,
+                Tool.find("debugfs").toString(),
+                job + "/disk.img",
+                target.toString());
+    }
+
+    /** On this host: inside the emulated one, the software CPU is too slow for systemd. */
+    private static void continueOnTheSoftwareCpu(OwnFolders here) throws Exception {
+        try {
+            here.done("restore", "-d", "--accel=software", "--name=software", "under-kvm");
+            checkGuest(here.done("exec", "software", "sh", "-c", ASK));
+            if (KvmBed.isQemu()) {
+                // Keeps the agent from the date's port; docs/inside/accelerators.md says why.
+                here.done(
+                        "exec",
+                        "software",
+                        "sh",
+                        "-c",
+                        "echo integrity >/sys/kernel/security/lockdown");
+            }
+            here.done("snapshot", "software", "idle");
+            here.done(
+                    "exec",
+                    "software",
+                    "systemd-run",
+                    "--nice=19",
+                    "sh",
+                    "-c",
+                    "while :; do /bin/true; done");
+            here.done("snapshot", "software", "busy");
+            here.done("rm", "-f", "software");
+        } finally {
+            here.stopAll();
+        }
+    }
+
+    private static void checkGuest(String printed) {
+        assertThat(printed).contains("services: active active\n");
+        KvmGuestTest.checkSteps(printed);
+    }
+
+    @Test
+    void image_runs_andDebianGoesFromKvmToTheSoftwareCpuAndBack() throws Exception {
+        Prerequisites.require(KvmBed.isPossible(), "there is no QEMU to emulate a host with KVM");
+        Path cache = Files.createDirectory(folder.resolve("cache"));
+        Path first = folder.resolve("first");
+        String printed = runWithKvm(first, cache, script().replace("IMAGE", prepare(cache)));
         assertThat(printed)
                 .as("auto takes KVM")
                 .contains(" x86_64 GNU/Linux\n2\n", "\nexits\n")
                 .doesNotContain("software CPU instead");
-        assertThat(printed).contains("from the image\nstatus 3\n", "\nSSH-2.0", "software: active");
-        KvmGuestTest.checkSteps(printed.substring(printed.indexOf("back: active")));
+        assertThat(printed).contains("from the image\nstatus 3\n", "\nSSH-2.0");
+
+        Path moved = folder.resolve("moved");
+        OwnFolders here = new OwnFolders(moved.resolve("data"));
+        copySnapshot(first, here.snapshot("under-kvm"));
+        continueOnTheSoftwareCpu(here);
+
+        String[] parts = runWithKvm(folder.resolve("second"), moved, BACK).split("restoring ", -1);
+        assertThat(parts).hasSize(3);
+        checkGuest(parts[1]);
+        checkGuest(parts[2]);
     }
 }

@@ -1,9 +1,4 @@
-# The stock guest, an image and Debian under the KVM of this machine. Debian goes on under the software CPU, and comes back.
-cd /job
-export XDG_CACHE_HOME=/job/cache XDG_DATA_HOME=/job/cache/data TMPDIR=/tmp
-mkdir cache
-mount -t ext4 /dev/vdc cache
-mkdir -p cache/data
+# Runs the stock guest, an image and Debian under the KVM of this machine, and saves Debian.
 
 # Without AVX, which guests could switch on there behind KVM's back.
 kvm="--accel kvm --cpu x86-64-v2"
@@ -30,15 +25,7 @@ while true; do
 done
 WORK
 queztl cp work debian:/root/work
-queztl exec debian systemd-run -q sh -c 'sh /root/work >/root/steps'
+queztl exec debian systemd-run -q --unit=work sh -c 'sh /root/work >/root/steps'
 
 queztl snapshot debian under-kvm
 queztl stop --force debian
-queztl restore -d --accel software --name software under-kvm
-queztl exec software sh -c 'sleep 2; echo "software: $(systemctl is-active ssh)"'
-queztl snapshot software under-software
-queztl stop --force software
-queztl restore -d --accel kvm --name back under-software
-queztl exec back sh -c 'sleep 2; echo "back: $(systemctl is-active ssh)"; cat /root/steps'
-queztl stop back
-queztl ps
