@@ -87,7 +87,7 @@ public final class Doctor {
                     free < LITTLE_ROOM ? State.LACKING : State.GOOD,
                     "disk space",
                     "%d MiB are free for images in %s".formatted(free >> 20, cache));
-            Path data = Files.createDirectories(DataFolder.of(home));
+            Path data = DataFolder.createPrivate(DataFolder.of(home));
             add(
                     Files.isWritable(data) ? State.GOOD : State.LACKING,
                     "stored VMs",

@@ -169,7 +169,7 @@ public final class KernelStore {
             get(name);
         }
         try {
-            DurableFiles.write(DurableFiles.createFolders(root).resolve(CHOSEN), name + "\n");
+            DurableFiles.write(DataFolder.createPrivate(root).resolve(CHOSEN), name + "\n");
 
         } catch (IOException e) {
             throw failed("cannot save the default kernel in " + root, e);
@@ -214,7 +214,7 @@ public final class KernelStore {
      * @param modules the tree of its modules; null if all drivers are built in
      */
     public OwnKernel addOnce(Path file, @Nullable Path modules) {
-        try (LockFile _ = LockFile.exclusive(DurableFiles.createFolders(root).resolve(".import"))) {
+        try (LockFile _ = LockFile.exclusive(DataFolder.createPrivate(root).resolve(".import"))) {
             MessageDigest sum = Digest.start();
             sum.update(String.valueOf(modules).getBytes(StandardCharsets.UTF_8));
             String name = "file-" + Digest.shown(Digest.ofFile(file, sum));
@@ -276,7 +276,7 @@ public final class KernelStore {
     public OwnKernel put(String name, FolderWriter files) {
         checkName(name);
         try {
-            Path folder = WorkFolder.make(DurableFiles.createFolders(root), WORK);
+            Path folder = WorkFolder.make(DataFolder.createPrivate(root), WORK);
             try {
                 Path part = Files.createDirectory(folder.resolve(name));
                 files.write(part);

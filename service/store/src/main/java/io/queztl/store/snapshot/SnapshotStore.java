@@ -110,7 +110,7 @@ public final class SnapshotStore {
         if (Files.exists(target)) {
             throw new FileAlreadyExistsException(name);
         }
-        Path folder = WorkFolder.make(DurableFiles.createFolders(root), NEW);
+        Path folder = WorkFolder.make(DataFolder.createPrivate(root), NEW);
         try {
             Path part = folder.resolve(name);
             work.fill(part);
@@ -152,7 +152,7 @@ public final class SnapshotStore {
      */
     public <E extends Exception> void withTemporary(String name, Work<E> work)
             throws E, IOException, InterruptedException {
-        Path folder = WorkFolder.make(DurableFiles.createFolders(root), NEW);
+        Path folder = WorkFolder.make(DataFolder.createPrivate(root), NEW);
         try {
             work.fill(folder.resolve(name));
         } finally {
