@@ -58,8 +58,7 @@ final class Access {
                     || !Files.readString(file, StandardCharsets.ISO_8859_1)
                             .strip()
                             .matches("\\p{Graph}+")) {
-
-                DurableFiles.createFolders(file.resolveSibling(".").normalize());
+                DataFolder.createPrivate(file.resolveSibling(".").normalize());
                 if (Files.isDirectory(file)) {
                     FileTrees.deleteQuietly(file);
                 }

@@ -9,13 +9,22 @@ import io.queztl.base.Secret;
 import io.queztl.base.files.Home;
 import io.queztl.store.access.AuditLog;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class AuditorTest {
+    @Test
+    void firstToken_createsAPrivateDataFolder(@TempDir Path folder) throws IOException {
+        Access.of(new Home(Map.of("XDG_DATA_HOME", folder.toString())));
+        assertThat(Files.getPosixFilePermissions(folder.resolve("queztl")))
+                .isEqualTo(PosixFilePermissions.fromString("rwx------"));
+    }
+
     @Test
     void secretsWithinNamesAndMessages_areHidden(@TempDir Path folder) throws IOException {
         Home home = new Home(Map.of("XDG_DATA_HOME", folder.toString()));

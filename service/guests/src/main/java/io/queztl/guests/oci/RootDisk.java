@@ -314,7 +314,7 @@ public final class RootDisk {
     }
 
     private static void copy(Path image, ImageFormat format, Path file) throws IOException {
-        Path folder = DurableFiles.createFolders(file.resolveSibling(".").normalize());
+        Path folder = DataFolder.createPrivate(file.resolveSibling(".").normalize());
         Path work = WorkFolder.make(folder, NEW);
         Path part = work.resolve("disk");
         try (DiskImage source = Images.open(image, format, ImageOptions.READ_ONLY)) {
