@@ -172,14 +172,7 @@ record ObjectSteps(Random random, Names names) {
                     JsonNode before = engine.inspect(container);
                     boolean member = before.at("/NetworkSettings/Networks").has(network);
                     seen.put("is a member", member);
-                    seen.circumstance(
-                            member
-                                    ? "a member"
-                                    : before.at("/HostConfig/NetworkMode")
-                                                    .asString("")
-                                                    .equals("none")
-                                            ? "without networks"
-                                            : "no member");
+                    seen.circumstance(member ? "a member" : outsider(before));
                     // For a stopped member, Docker replaces the aliases, and podman keeps them.
                     List<String> aliases =
                             before.at("/NetworkSettings/Networks/" + network + "/Aliases")
@@ -199,6 +192,15 @@ record ObjectSteps(Random random, Names names) {
                                                     "EndpointConfig",
                                                     Map.of("Aliases", aliases))));
                 });
+    }
+
+    /** Describes a container that is not in the step's network. */
+    private static String outsider(JsonNode container) {
+        if (container.at("/HostConfig/NetworkMode").asString("").equals("none")) {
+            return "without networks";
+        }
+        JsonNode networks = container.at("/NetworkSettings/Networks");
+        return networks.isObject() && networks.isEmpty() ? "left all networks" : "no member";
     }
 
     private Step build(String image) {
