@@ -35,6 +35,7 @@ public final class AgentSession implements AutoCloseable {
     private final List<StreamWriter> writers;
     private final CompletableFuture<Integer> end = new CompletableFuture<>();
     private final Runnable whenEnded;
+    private volatile boolean lost;
     // guarded by this
     private long sent;
     private long consumed;
@@ -218,6 +219,11 @@ public final class AgentSession implements AutoCloseable {
         return finished;
     }
 
+    /** Whether its agent was replaced before it reported the exit. */
+    boolean isLost() {
+        return lost;
+    }
+
     /** Its exit status, if it has exited. */
     public OptionalInt status() {
         return end.isDone() ? OptionalInt.of(end.join()) : OptionalInt.empty();
@@ -372,6 +378,7 @@ public final class AgentSession implements AutoCloseable {
     }
 
     void agentGone() {
+        lost = !end.isDone();
         finish();
     }
 

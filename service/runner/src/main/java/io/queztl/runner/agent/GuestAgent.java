@@ -96,6 +96,11 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
         return link.greeted() && pendingSetup == null && !blocked;
     }
 
+    /** Whether the agent is ready, and is the one that started this program. */
+    public boolean serves(AgentSession session) {
+        return isReady() && !session.isLost();
+    }
+
     /**
      * Sets a script that the guest's shell runs after the restore and after each reboot, before
      * clients are admitted. Must be called before the restore.

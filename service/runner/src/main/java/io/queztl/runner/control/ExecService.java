@@ -167,7 +167,7 @@ public final class ExecService {
                 "detached",
                 () -> {
                     try (session) {
-                        while (session.await(WAIT_MILLIS).isEmpty() && agent.isReady()) {
+                        while (session.await(WAIT_MILLIS).isEmpty() && agent.serves(session)) {
                             // The session stays open, or the program would block on its output.
                         }
                     } catch (InterruptedException e) {
@@ -194,7 +194,10 @@ public final class ExecService {
         OptionalInt status;
         do {
             status = session.await(POLL_MILLIS);
-        } while (status.isEmpty() && agent.isReady() && reader.isAlive() && !agent.hasMigrated());
+        } while (status.isEmpty()
+                && agent.serves(session)
+                && reader.isAlive()
+                && !agent.hasMigrated());
         if (status.isPresent()) {
             if (reportsConsumed) {
                 reportConsumed(connection, session.consumed());
@@ -204,7 +207,7 @@ public final class ExecService {
             reportNotStarted(agent, session, connection);
             // Now, because closing the session waits for a guest that no longer runs here.
             connection.close();
-        } else if (!agent.isReady()) {
+        } else if (!agent.serves(session)) {
             fail(connection, "the command was lost because the guest's agent has exited.");
         } else {
             session.kill(); // the client has disconnected

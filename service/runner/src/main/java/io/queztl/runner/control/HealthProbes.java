@@ -235,7 +235,7 @@ public final class HealthProbes implements AutoCloseable {
             long begin = guestTime();
             OptionalInt ended = OptionalInt.empty();
             for (long limit = timeoutMillis;
-                    ended.isEmpty() && since(begin) < limit && agent.isReady(); ) {
+                    ended.isEmpty() && since(begin) < limit && agent.serves(session); ) {
                 Load load = new Load();
                 ended = session.await(POLL_MILLIS);
                 if (load.isBusy()) {
@@ -249,9 +249,11 @@ public final class HealthProbes implements AutoCloseable {
             }
             if (ended.isPresent()) {
                 status = ended.getAsInt();
-            } else if (agent.isReady()) {
+            } else if (agent.serves(session)) {
                 session.kill();
                 reason = "Health check exceeded timeout (%d ms)".formatted(timeoutMillis);
+            } else {
+                return null;
             }
         } catch (ControlException e) {
             reason = String.valueOf(e.getMessage());

@@ -77,6 +77,17 @@ class AgentLinkTest {
     }
 
     @Test
+    void newAgent_losesTheProgramsOfItsPredecessor() {
+        AgentSession session = session(out);
+        link.guestOpened();
+        hello();
+        send(new Random(1));
+        assertThat(session.isLost()).isFalse();
+        link.guestOpened();
+        assertThat(session.isLost()).isTrue();
+    }
+
+    @Test
     void garbage_throwsNothing() {
         session(OutputStream.nullOutputStream());
         link.guestOpened();

@@ -62,6 +62,7 @@ class DebianGuestTest {
                         name,
                         "--ssh-key",
                         key.toString(),
+                        "--agent",
                         "--hostname",
                         name,
                         "debian")) {
@@ -82,6 +83,7 @@ class DebianGuestTest {
                             MINUTES);
             assertThat(apt.status()).as(apt.out() + apt.err()).isZero();
             assertThat(vm.ssh(COMPLAINTS, MINUTES).out()).isEmpty();
+            checkAgent(name);
             if (cpus == 1) {
                 vm.ssh("systemctl poweroff", MINUTES);
             } else {
@@ -116,6 +118,23 @@ class DebianGuestTest {
             assertThat(vm.end(MINUTES)).as(vm.printed()).isZero();
         }
         check(disk);
+    }
+
+    /** The agent survives a program that the OOM killer ends, and is restarted if it is killed. */
+    private static void checkAgent(String name) {
+        String agent = exec(name, "echo $PPID").out();
+        assertThat(agent).matches("\\d+\n");
+        String outOfMemory =
+                "echo 1000 >/proc/$$/oom_score_adj; echo f >/proc/sysrq-trigger; exec sleep 60";
+        assertThat(exec(name, outOfMemory).status()).isEqualTo(137);
+        String running = "systemctl is-active -q queztl-agent && echo $PPID";
+        assertThat(exec(name, running).out()).isEqualTo(agent);
+        assertThat(exec(name, "kill -KILL $PPID").err()).contains("the command was lost");
+        assertThat(exec(name, running).out()).matches("\\d+\n").isNotEqualTo(agent);
+    }
+
+    private static Queztl.Result exec(String name, String script) {
+        return Queztl.run("exec", name, "sh", "-c", script);
     }
 
     /** Everybody looks for errors in the disk. */
