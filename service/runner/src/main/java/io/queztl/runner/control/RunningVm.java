@@ -41,6 +41,9 @@ public final class RunningVm {
     /** How long a request waits for the guest to receive its command. */
     private static final int START_SECONDS = 30;
 
+    private static final long BUTTON_MILLIS = 3_000;
+    private static final int BUTTON_REPEATS = 200;
+
     private static final String NO_LEASE = "its node's lease has run out";
 
     private final Home home;
@@ -63,6 +66,7 @@ public final class RunningVm {
     private volatile long startedNanos = System.nanoTime();
     private volatile boolean pausedByMigration;
     private volatile boolean stopsWithHost;
+    private volatile boolean repeatsButton;
 
     /**
      * Wraps a machine that is about to start.
@@ -227,8 +231,7 @@ public final class RunningVm {
 
     /** Updates the limits in a container's cgroup; in the background, since it may be paused. */
     void showLimits(Supplier<CgroupLimits> limits) {
-        Guest origin = guest instanceof Guest.Saved saved ? saved.origin() : guest;
-        if (agent instanceof GuestAgent running && origin instanceof Guest.Image) {
+        if (agent instanceof GuestAgent running && origin() instanceof Guest.Image) {
             Thread.ofPlatform()
                     .daemon()
                     .name("queztl-agent")
@@ -401,6 +404,35 @@ public final class RunningVm {
         machine.powerButton();
         // Queztl's own init does not handle ACPI events.
         init.stop(settings.stopSignal());
+        if (!repeatsButton
+                && (origin() instanceof Guest.Debian || origin() instanceof Guest.Distro)) {
+            repeatsButton = true;
+            Thread.ofPlatform().daemon().name("queztl-button").start(this::repeatPowerButton);
+        }
+    }
+
+    /**
+     * A distribution ignores the button until late in its boot. Other guests get one press, since a
+     * second may mean something else to them.
+     */
+    private void repeatPowerButton() {
+        try {
+            for (int i = 0; i < BUTTON_REPEATS && !machine.ended(); i++) {
+                Thread.sleep(BUTTON_MILLIS);
+                synchronized (this) {
+                    if (!machine.ended() && !isPaused()) {
+                        machine.powerButton();
+                    }
+                }
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        repeatsButton = false;
+    }
+
+    private Guest origin() {
+        return guest instanceof Guest.Saved saved ? saved.origin() : guest;
     }
 
     /** Has the agent power the guest off. */

@@ -44,6 +44,21 @@ class DebianGuestTest {
         lifeCycle(2, "ovmf");
     }
 
+    @Test
+    void stop_duringTheBoot_shutsTheGuestDown() throws Exception {
+        String name = "debian-booting";
+        try (DebianVm vm = new DebianVm(name, folder, "debian")) {
+            while (!Queztl.run("ps").out().matches("(?s).*" + name + " +\\d+ running.*")) {
+                assertThat(vm.end(0)).as(vm.printed()).isEqualTo(-1);
+                Thread.sleep(500);
+            }
+            // On a busy host, the boot outlasts the command's wait.
+            Queztl.Result stop = Queztl.run("stop", name);
+            assertThat(vm.end(MINUTES)).as(stop + vm.printed()).isZero();
+            assertThat(vm.printed()).contains("reboot: Power down");
+        }
+    }
+
     private void lifeCycle(int cpus, String firmware) throws Exception {
         for (String name : List.of("mmdebstrap", "ssh", "ssh-keygen", "e2fsck", "qemu-img")) {
             Prerequisites.require(Files.exists(Tool.find(name)), name + " is not installed");
@@ -63,6 +78,8 @@ class DebianGuestTest {
                         "--ssh-key",
                         key.toString(),
                         "--agent",
+                        "--share",
+                        Files.createDirectory(folder.resolve("shared")) + ":shared",
                         "--hostname",
                         name,
                         "debian")) {
@@ -113,6 +130,10 @@ class DebianGuestTest {
                                     + " test -d /sys/firmware/efi; echo $?",
                             MINUTES);
             assertThat(state.out()).as(state.err()).isEqualTo("/dev/vda2\n" + (efi ? 0 : 1) + "\n");
+            assertThat(vm.ssh("journalctl -b -1 -u queztl-shares", MINUTES).out())
+                    .as("the previous shutdown")
+                    .contains("Stopped")
+                    .doesNotContain("timed out", "Failed");
             assertThat(vm.ssh(COMPLAINTS, MINUTES).out()).isEmpty();
             vm.pressPowerButton();
             assertThat(vm.end(MINUTES)).as(vm.printed()).isZero();
@@ -120,13 +141,16 @@ class DebianGuestTest {
         check(disk);
     }
 
-    /** The agent survives a program that the OOM killer ends, and is restarted if it is killed. */
+    /**
+     * The agent survives the OOM killer and a change of target, and is restarted if it is killed.
+     */
     private static void checkAgent(String name) {
         String agent = exec(name, "echo $PPID").out();
         assertThat(agent).matches("\\d+\n");
         String outOfMemory =
                 "echo 1000 >/proc/$$/oom_score_adj; echo f >/proc/sysrq-trigger; exec sleep 60";
         assertThat(exec(name, outOfMemory).status()).isEqualTo(137);
+        assertThat(exec(name, "systemctl isolate multi-user.target").status()).isZero();
         String running = "systemctl is-active -q queztl-agent && echo $PPID";
         assertThat(exec(name, running).out()).isEqualTo(agent);
         assertThat(exec(name, "kill -KILL $PPID").err()).contains("the command was lost");
