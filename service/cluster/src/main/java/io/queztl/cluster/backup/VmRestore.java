@@ -44,6 +44,7 @@ import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmMetadata;
 import io.queztl.store.vm.VmStore;
 import java.io.IOException;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -347,6 +348,14 @@ final class VmRestore implements AutoCloseable {
         return free;
     }
 
+    static CommandException takenMeanwhile(String what, IOException cause) {
+        return new CommandException(
+                ErrorCode.CONFLICT,
+                "another command has created %s during this restore; repeat the restore."
+                        .formatted(what),
+                cause);
+    }
+
     private void install(Manifest.Supply supply) throws IOException {
         requireValid(
                 Stream.of(GuestPart.Kind.values())
@@ -396,7 +405,12 @@ final class VmRestore implements AutoCloseable {
             throws IOException {
         restore.publish(volumes.values());
         if (persistent != null) {
-            DurableFiles.move(work.resolve(FolderSurvey.PERSISTENT_DISK), withParents(persistent));
+            try {
+                DurableFiles.move(
+                        work.resolve(FolderSurvey.PERSISTENT_DISK), withParents(persistent));
+            } catch (FileAlreadyExistsException e) {
+                throw takenMeanwhile("the disk " + persistent, e);
+            }
             DurableFiles.sync(persistent); // a move to another file system copies
         }
         StoredVm vm =

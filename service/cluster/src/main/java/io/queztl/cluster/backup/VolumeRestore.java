@@ -18,6 +18,7 @@ import io.queztl.store.checkpoint.PartFile;
 import io.queztl.store.vm.VmFile;
 import io.queztl.store.volume.VolumeStore;
 import java.io.IOException;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -265,7 +266,11 @@ public final class VolumeRestore implements AutoCloseable {
         for (String name : volumes) {
             if (drafts.get(name) instanceof VolumeStore.Draft draft && published.add(name)) {
                 DurableFiles.syncFolder(draft.data());
-                draft.publish();
+                try {
+                    draft.publish();
+                } catch (FileAlreadyExistsException e) {
+                    throw VmRestore.takenMeanwhile("volume '" + name + "'", e);
+                }
             }
         }
     }

@@ -1,6 +1,7 @@
 package io.queztl.cluster.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.api.backup.BackupFile;
@@ -37,6 +38,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.UUID;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -108,6 +110,22 @@ class RestoreTest extends BackupsFixture {
         assertThat(node.volumes().users("uploads")).containsExactlyInAnyOrder("web", "worker");
         backups.restore("web", place, "copy", printed::add);
         assertThat(order("uploads-restored-1")).hasContent("older order");
+    }
+
+    @Test
+    void volumeNameTakenDuringTheRestore_isAConflict_andARepeatWorks() throws Exception {
+        Consumer<String> rival =
+                line -> {
+                    if (line.contains("uploads-restored-1")) {
+                        assertThatCode(() -> volume("uploads-restored-1"))
+                                .doesNotThrowAnyException();
+                    }
+                };
+        assertThatThrownBy(() -> backups.restore("web", place, "copy", rival))
+                .hasMessageContaining("created volume 'uploads-restored-1' during this restore");
+        assertThat(order("uploads-restored-1")).doesNotExist();
+        backups.restore("web", place, "copy", printed::add);
+        assertThat(order("uploads-restored-2")).hasContent("older order");
     }
 
     @Test
