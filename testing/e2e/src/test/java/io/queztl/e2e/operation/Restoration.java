@@ -119,7 +119,7 @@ final class Restoration {
     }
 
     /**
-     * Adds a restored VM to the model, and returns it; null if a fault hides it.
+     * Adds a restored VM to the model, and returns it; null if it is hidden or of an unknown kind.
      *
      * @param restored what the same request has made of other backups' volumes
      */
@@ -129,7 +129,11 @@ final class Restoration {
         if (details.status() == Reply.NOT_FOUND) {
             model.violated(Rule.RESTORED_NAMES, "%s has not become VM '%s'", backup.name, name);
         }
-        if (!details.ok() || !(backup.source instanceof Vm source) || source.kind == null) {
+        if (!details.ok()) {
+            return null;
+        }
+        if (!(backup.source instanceof Vm source) || source.kind == null) {
+            model.add(details.body(), null);
             return null;
         }
         // Restores that the model does not know may have made volumes that this one shares.
