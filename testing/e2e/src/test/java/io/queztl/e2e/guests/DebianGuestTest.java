@@ -2,8 +2,10 @@ package io.queztl.e2e.guests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.base.process.ShellText;
 import io.queztl.e2e.support.DebianVm;
 import io.queztl.e2e.support.Queztl;
+import io.queztl.e2e.support.TerminalSession;
 import io.queztl.e2e.support.Tool;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
@@ -101,12 +103,17 @@ class DebianGuestTest {
             assertThat(apt.status()).as(apt.out() + apt.err()).isZero();
             assertThat(vm.ssh(COMPLAINTS, MINUTES).out()).isEmpty();
             checkAgent(name);
+            // It must not delay the shutdown.
+            Process shell =
+                    TerminalSession.start(folder, ShellText.quoted(Queztl.command("shell", name)));
+            TerminalSession.await(shell, "root@" + name);
             if (cpus == 1) {
                 vm.ssh("systemctl poweroff", MINUTES);
             } else {
                 vm.pressPowerButton();
             }
             assertThat(vm.end(MINUTES)).as(vm.printed()).isZero();
+            shell.destroy();
         }
         Path disk = DebianVm.disk(folder, name);
         check(disk);
@@ -130,9 +137,13 @@ class DebianGuestTest {
                                     + " test -d /sys/firmware/efi; echo $?",
                             MINUTES);
             assertThat(state.out()).as(state.err()).isEqualTo("/dev/vda2\n" + (efi ? 0 : 1) + "\n");
-            assertThat(vm.ssh("journalctl -b -1 -u queztl-shares", MINUTES).out())
+            assertThat(
+                            vm.ssh(
+                                            "journalctl -b -1 -n 4 -u queztl-agent; journalctl -b -1 -u queztl-shares",
+                                            MINUTES)
+                                    .out())
                     .as("the previous shutdown")
-                    .contains("Stopped")
+                    .contains("Stopped queztl-agent", "Stopped queztl-shares")
                     .doesNotContain("timed out", "Failed");
             assertThat(vm.ssh(COMPLAINTS, MINUTES).out()).isEmpty();
             vm.pressPowerButton();
