@@ -52,6 +52,14 @@ class StockGuestTest {
     }
 
     @Test
+    void exec_hasTheUsualNamesInDev() {
+        String script =
+                "echo a >/dev/shm/f; cat /dev/stdin </dev/shm/f >/dev/stdout; cat <(echo b) >/dev/stderr";
+        assertThat(Queztl.run("run", "--exec", script))
+                .isEqualTo(new Queztl.Result(0, "a\n", "b\n"));
+    }
+
+    @Test
     @LongTest
     void exec_fourCpus_areSeen() {
         Queztl.Result result = Queztl.run("run", "-c", "4", "--exec", "nproc; dmesg | grep -c BUG");
