@@ -52,11 +52,15 @@ final class NodesView {
             Thread.sleep(millis);
             List<NodeActivity> now = node.call(vm, new Operation.Nodes(millis)).nodes();
             double seconds = (System.nanoTime() - start) / 1e9;
-            // After the first sample, which is not to show the reading of the symbols.
-            symbols = symbols == null ? GuestSymbols.read(node, vm) : symbols;
             out.print(again ? LoadView.CLEAR : "");
             nodes(before, now, seconds).print(out);
             out.println();
+            // After the first sample, which is not to show the reading of the symbols.
+            if (symbols == null) {
+                out.flush();
+                io.err().println("queztl: reading the symbols of the guest's kernel ...");
+                symbols = GuestSymbols.read(node, vm);
+            }
             pages(now, symbols).print(out);
             out.flush();
         } while (again && !out.checkError());
