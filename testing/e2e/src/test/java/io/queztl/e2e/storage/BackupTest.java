@@ -21,6 +21,7 @@ import io.queztl.store.backup.Storages;
 import io.queztl.store.backup.StoredSchedule;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmFile;
+import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
 import java.io.File;
 import java.io.IOException;
@@ -72,6 +73,30 @@ class BackupTest extends BackupFixture {
                 .contains("queztl: ", "daemon");
         assertThat(client.waitFor()).isEqualTo(ErrorCode.UNAVAILABLE.exitStatus());
         Files.delete(hold);
+    }
+
+    @Test
+    @LongTest
+    void persistentDisk_isRestoredBesideTheOriginal() throws Exception {
+        host.done(
+                "run",
+                "-d",
+                "--name",
+                "db",
+                "--persist",
+                "work",
+                "--exec",
+                "echo run >>/runs; busybox wc -l /runs",
+                smallImage());
+        assertThat(queztl("wait db")).isEqualTo("0");
+        backUp(place);
+
+        queztl("backup restore db --name copy --from %s", place);
+        for (String vm : List.of("copy", "db")) {
+            queztl("start %s", vm);
+            assertThat(queztl("wait %s", vm)).isEqualTo("0");
+            assertThat(queztl("logs %s", vm)).endsWith("2 /runs");
+        }
     }
 
     @Test
