@@ -108,7 +108,7 @@ public final class FileEvents implements AutoCloseable {
             OptionalInt status;
             do {
                 status = session.await(UNWATCHED.toMillis());
-            } while (status.isEmpty() && agent.isReady() && !session.isFinished());
+            } while (status.isEmpty() && agent.serves(session));
             return status.orElse(-1);
         } catch (ControlException e) {
             throw new IllegalStateException(e); // a tag is a valid argument

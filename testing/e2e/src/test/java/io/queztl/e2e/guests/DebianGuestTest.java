@@ -102,7 +102,7 @@ class DebianGuestTest {
                             MINUTES);
             assertThat(apt.status()).as(apt.out() + apt.err()).isZero();
             assertThat(vm.ssh(COMPLAINTS, MINUTES).out()).isEmpty();
-            checkAgent(name);
+            SystemdAgent.check(script -> exec(name, script));
             // It must not delay the shutdown.
             Process shell =
                     TerminalSession.start(folder, ShellText.quoted(Queztl.command("shell", name)));
@@ -150,22 +150,6 @@ class DebianGuestTest {
             assertThat(vm.end(MINUTES)).as(vm.printed()).isZero();
         }
         check(disk);
-    }
-
-    /**
-     * The agent survives the OOM killer and a change of target, and is restarted if it is killed.
-     */
-    private static void checkAgent(String name) {
-        String agent = exec(name, "echo $PPID").out();
-        assertThat(agent).matches("\\d+\n");
-        String outOfMemory =
-                "echo 1000 >/proc/$$/oom_score_adj; echo f >/proc/sysrq-trigger; exec sleep 60";
-        assertThat(exec(name, outOfMemory).status()).isEqualTo(137);
-        assertThat(exec(name, "systemctl isolate multi-user.target").status()).isZero();
-        String running = "systemctl is-active -q queztl-agent && echo $PPID";
-        assertThat(exec(name, running).out()).isEqualTo(agent);
-        assertThat(exec(name, "kill -KILL $PPID").err()).contains("the command was lost");
-        assertThat(exec(name, running).out()).matches("\\d+\n").isNotEqualTo(agent);
     }
 
     private static Queztl.Result exec(String name, String script) {

@@ -247,5 +247,7 @@ class DistroBootTest extends DistroFixture {
         sh("vm", "test -e /run/mine");
         await("the prompt", () -> own.done("logs", "vm").contains("other@debian:~$"));
         assertThat(DebianVm.disk(folder, "work")).exists();
+        SystemdAgent.check(script -> own.run("exec", "vm", "sh", "-c", script));
+        sh("vm", "systemctl is-active queztl-login@hvc0");
     }
 }
