@@ -294,11 +294,14 @@ final class Qcow2Image implements DiskImage {
         }
     }
 
-    /** Reads what is all zeroes, or data in one piece, by tables that are in memory. */
+    /**
+     * Reads what is all zeroes, all in the backing file, or data in one piece, by tables that are
+     * in memory.
+     */
     private boolean readRunNow(long offset, ScatterList target) {
         long first = tables.entryNow(offset);
         Kept kept = kept(first, offset);
-        if (first == Qcow2Tables.UNKNOWN || kept != Kept.DATA && kept != Kept.ZEROES) {
+        if (first == Qcow2Tables.UNKNOWN || kept == Kept.COMPRESSED) {
             return false;
         }
         long place = (first & Qcow2Entries.OFFSET) + within(offset);
@@ -308,7 +311,7 @@ final class Qcow2Image implements DiskImage {
             boolean same =
                     entry != Qcow2Tables.UNKNOWN
                             && kept(entry, at) == kept
-                            && (kept == Kept.ZEROES
+                            && (kept != Kept.DATA
                                     || (entry & Qcow2Entries.OFFSET) == place + (at - offset));
             if (!same) {
                 return false;
@@ -317,6 +320,9 @@ final class Qcow2Image implements DiskImage {
         if (kept == Kept.ZEROES) {
             target.zero();
             return true;
+        }
+        if (kept == Kept.BACKING) {
+            return Objects.requireNonNull(backing).readNow(offset, target);
         }
         boolean aligned = (first & Qcow2Entries.OFFSET & clusterSize - 1) == 0;
         return aligned && file.readNow(place, target);

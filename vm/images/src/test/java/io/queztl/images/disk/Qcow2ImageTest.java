@@ -264,8 +264,22 @@ class Qcow2ImageTest {
             base[70_000] = 7;
             Arrays.fill(base, 1 << 17, (1 << 17) + (1 << 16), (byte) 0);
             assertThat(Arrays.mismatch(content(image), base)).isEqualTo(-1);
+            assertReadsNow(image, base);
         }
         compare(path, base);
+    }
+
+    /** Reads that need no waiting reach the backing file, and never miss what covers it. */
+    private static void assertReadsNow(DiskImage image, byte[] expected) {
+        int fromBacking = 0;
+        byte[] data = new byte[12_288];
+        for (int at = 0; at + data.length <= expected.length; at += 4096) {
+            if (readNow(image, at, data)) {
+                assertThat(data).isEqualTo(Arrays.copyOfRange(expected, at, at + data.length));
+                fromBacking += at >= 3 << 16 ? 1 : 0;
+            }
+        }
+        assertThat(fromBacking > 0).isEqualTo(HostFile.available());
     }
 
     @Test

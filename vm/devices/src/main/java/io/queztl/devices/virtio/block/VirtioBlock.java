@@ -45,8 +45,8 @@ public final class VirtioBlock extends VirtioDevice implements Snapshottable<Vir
 
     private static final int SIGNAL_EVERY = 8;
 
-    /** What is read at most on a vCPU that notifies: some ten microseconds. */
-    private static final long NOW_BYTES = 64 << 10;
+    /** What is read at most on a vCPU that notifies: Linux's read-ahead, twice. */
+    private static final long NOW_BYTES = 256 << 10;
 
     /** What a request may take, beside half a nanosecond a byte, until others help. */
     private static final long SLOW_NANOS = 200_000;
@@ -237,7 +237,8 @@ public final class VirtioBlock extends VirtioDevice implements Snapshottable<Vir
 
     @Override
     protected boolean quick(int queue) {
-        return !lanes[queue].slow();
+        // Slow writes and flushes do not make it any slower to read what the host has in memory.
+        return !image.remote();
     }
 
     /** Reads what the host has in memory. */

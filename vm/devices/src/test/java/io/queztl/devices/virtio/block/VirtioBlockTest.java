@@ -100,7 +100,7 @@ class VirtioBlockTest extends VirtioDeviceContract {
         assertThat(run(BlockLayout.T_IN, SECTORS, target)).isEqualTo(BlockLayout.S_IOERR);
         assumeTrue(HostFile.available(), "reads at once are for Linux");
         trouble().asleep = false;
-        // After slow requests, and while the worker is at the queue, the device does not try.
+        // While the worker is at the queue, the device does not try.
         for (int i = 0; i < 10_000 && trouble().readsNow.get() < 4; i++) {
             int sector = 1 + i % 8;
             assertThat(run(BlockLayout.T_IN, sector, target)).isZero();
