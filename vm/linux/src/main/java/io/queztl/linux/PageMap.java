@@ -8,9 +8,13 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.BitSet;
+import org.jspecify.annotations.Nullable;
 
-/** What the kernel says of this process's pages ({@code /proc/self/pagemap}). */
-public final class PageMap {
+/**
+ * What the kernel says of this process's pages ({@code /proc/self/pagemap}); for one thread. A
+ * container's RAM takes a thousand queries, so they share the file and the buffers.
+ */
+public final class PageMap implements AutoCloseable {
     private static final Path FILE = Path.of("/proc/self/pagemap");
     private static final int PAGE = 4096;
     private static final int ENTRIES = 4096;
@@ -21,7 +25,10 @@ public final class PageMap {
     /** The page belongs to a file, or is shared. */
     private static final long FILE_PAGE = 1L << 61;
 
-    private PageMap() {}
+    private final long[] values = new long[ENTRIES];
+    private final ByteBuffer entries =
+            ByteBuffer.allocate(ENTRIES * Long.BYTES).order(ByteOrder.nativeOrder());
+    private @Nullable FileChannel opened;
 
     /**
      * Which pages of a {@link Mmap#copy} this process has written, and so has for itself. Where the
@@ -29,13 +36,12 @@ public final class PageMap {
      *
      * @param pages whole pages
      */
-    public static BitSet written(MemorySegment pages) {
+    public BitSet written(MemorySegment pages) {
         int count = Math.toIntExact(pages.byteSize() / PAGE);
-        BitSet written = new BitSet(count);
-        long[] values = new long[ENTRIES];
-        ByteBuffer entries = ByteBuffer.allocate(ENTRIES * Long.BYTES);
-        entries.order(ByteOrder.nativeOrder());
-        try (FileChannel file = FileChannel.open(FILE)) {
+        BitSet written = new BitSet();
+        try {
+            FileChannel file = opened == null ? FileChannel.open(FILE) : opened;
+            opened = file;
             for (int page = 0; page < count; ) {
                 entries.clear().limit(Math.min(ENTRIES, count - page) * Long.BYTES);
                 long entry = pages.address() / PAGE + page;
@@ -62,5 +68,16 @@ public final class PageMap {
             written.set(0, count);
         }
         return written;
+    }
+
+    @Override
+    public void close() {
+        try {
+            if (opened != null) {
+                opened.close();
+            }
+        } catch (IOException e) {
+            Log.debug(PageMap.class, "the closing of " + FILE, e);
+        }
     }
 }

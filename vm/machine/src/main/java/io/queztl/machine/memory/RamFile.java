@@ -229,20 +229,21 @@ public final class RamFile implements AutoCloseable {
         if (origin != null) {
             throw new IllegalStateException("the RAM file was not prepared");
         }
-        try (HostFile own = file.open()) {
+        try (HostFile own = file.open();
+                PageMap map = new PageMap()) {
             do {
-                settle(own, still.nextSetBit(0));
+                settle(own, map, still.nextSetBit(0));
             } while (!still.isEmpty() && System.nanoTime() - start < nanos);
         }
         return still.isEmpty();
     }
 
-    private void settle(HostFile own, int piece) {
+    private void settle(HostFile own, PageMap map, int piece) {
         long start = piece * PIECE;
         long end = Math.min(start + PIECE, bytes());
         int first = (int) (start / PAGE);
         MemorySegment pages = ram.asSlice(start, end - start);
-        BitSet changed = PageMap.written(pages);
+        BitSet changed = map.written(pages);
         changed.or(discarded.get(first, (int) (end / PAGE)));
         for (int from = changed.nextSetBit(0); from >= 0; ) {
             int to = changed.nextClearBit(from);
