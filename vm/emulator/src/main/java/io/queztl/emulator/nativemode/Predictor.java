@@ -18,6 +18,18 @@ final class Predictor {
     /** The software CPU's part of an exit: copying registers, and interpreting an instruction. */
     private static final long OWN_EXIT_NANOS = 1500;
 
+    /**
+     * A program's exit costs so many of the self-test's, which finds all that it needs in the
+     * host's caches.
+     */
+    private static final long COLD_EXIT = 2;
+
+    /**
+     * So many of the self-test's exits are the part of a stretch that earns nothing. A slow exit
+     * must not count as the program's work: it would keep a server in native mode for being slow.
+     */
+    private static final long UNEARNED_EXITS = 4;
+
     /** The savings that justify the mapping of a working set, as a number of orders. */
     private static final long START_ORDERS = 300;
 
@@ -112,7 +124,7 @@ final class Predictor {
      */
     long review() {
         Counters now = counters;
-        long exit = exitNanos + OWN_EXIT_NANOS;
+        long exit = COLD_EXIT * exitNanos + OWN_EXIT_NANOS;
         long saved =
                 (now.userInstructions - instructions) * INSTRUCTION_NANOS
                         + (now.userDecoded - decoded) * DECODING_NANOS
@@ -149,10 +161,12 @@ final class Predictor {
         stretches++;
         Account a = current;
         long exit = polled ? exitNanos / 3 : exitNanos;
-        long cost = exit + OWN_EXIT_NANOS + (orders == 0 ? 0 : exitNanos + orders * orderNanos);
-        // An exit evicts what the self-test's exits have found in the caches.
+        long cost =
+                COLD_EXIT * exit
+                        + OWN_EXIT_NANOS
+                        + (orders == 0 ? 0 : exitNanos + orders * orderNanos);
         long reads = Math.min(nanos, timeReads * exitNanos / (2 * TimeReads.SIGNAL_COST));
-        long own = Math.max(0, nanos - reads - exit * 3 / 2);
+        long own = Math.max(0, nanos - reads - UNEARNED_EXITS * exit);
         long reserve = RESERVE * START_ORDERS * orderNanos;
         a.balance =
                 Math.min(
