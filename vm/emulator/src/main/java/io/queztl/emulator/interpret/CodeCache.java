@@ -44,6 +44,13 @@ public final class CodeCache {
     /** Searches for the stored region of a page that keeps changing. */
     private static final int MAX_SEARCHES = 8;
 
+    /**
+     * A kernel's pages are marked in groups of so many bytes. A container's start runs a thousand
+     * of them, and stopping the other vCPUs for each would take a sixth of its time. A page of data
+     * among them loses its mark at the first write.
+     */
+    private static final long KERNEL_BATCH = 256 << 10;
+
     /** What one vCPU decodes with. */
     static final class Workspace {
         private static final int MAX_INSTRUCTIONS = 64;
@@ -164,7 +171,10 @@ public final class CodeCache {
     public boolean written(long physical, long bytes) {
         CodePage page = pages.find(physical);
         if (page == null) {
-            return false;
+            if (!isWatched(physical)) {
+                return false;
+            }
+            page = pages.obtain(physical, false); // It was marked along with a neighbour.
         }
         int before = translated.get();
         synchronized (page) {
@@ -410,18 +420,38 @@ public final class CodeCache {
 
     /** Makes writes to a page come by here from now on. */
     private void watch(Cpu c, long physical) {
-        SecondStage stage = shared.memory.secondStage();
-        if ((stage.state(physical) & SecondStage.CODE) != 0) {
+        if (isWatched(physical)) {
             return;
         }
         shared.exclusive.begin(c);
         try {
-            stage.set(physical, SecondStage.CODE);
-            tellMachineCode(physical, true);
-            shared.exclusive.forEach(cpu -> cpu.mem.flushWrites(physical & ~0xfffL));
+            mark(physical);
+            if (c.rip < 0 && shared.topology.cpus() > 1 && copies == null && c.remote == null) {
+                watchNeighbours(physical & -KERNEL_BATCH);
+            } else {
+                shared.exclusive.forEach(cpu -> cpu.mem.flushWrites(physical & ~0xfffL));
+            }
         } finally {
             shared.exclusive.end(c);
         }
+    }
+
+    private void watchNeighbours(long first) {
+        for (long page = first; page < first + KERNEL_BATCH; page += SecondStage.PAGE_SIZE) {
+            if (shared.memory.isRam(page, SecondStage.PAGE_SIZE)) {
+                mark(page);
+            }
+        }
+        shared.exclusive.forEach(cpu -> cpu.mem.flushWrites(first, KERNEL_BATCH));
+    }
+
+    private boolean isWatched(long physical) {
+        return (shared.memory.secondStage().state(physical) & SecondStage.CODE) != 0;
+    }
+
+    private void mark(long physical) {
+        shared.memory.secondStage().set(physical, SecondStage.CODE);
+        tellMachineCode(physical, true);
     }
 
     private void unwatch(long physical) {

@@ -370,6 +370,15 @@ public final class Mmu {
         }
     }
 
+    /** Drops at least the write translations that map to a range of guest-physical pages. */
+    public void flushWrites(long firstPage, long bytes) {
+        flushWrites();
+        NativeCpu natively = c.nativeCpu;
+        for (long at = 0; natively != null && at < bytes; at += SecondStage.PAGE_SIZE) {
+            natively.flushWrites(firstPage + at);
+        }
+    }
+
     // ---- loads
 
     /** Index of an address's slot in a TLB. */
