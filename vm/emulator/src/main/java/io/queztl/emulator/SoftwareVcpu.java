@@ -9,6 +9,7 @@ import io.queztl.emulator.interpret.Interpreter;
 import io.queztl.emulator.nativemode.NativeCpu;
 import io.queztl.emulator.nativemode.NativeMode;
 import io.queztl.emulator.ops.Hypercalls;
+import io.queztl.emulator.ops.StealTime;
 import io.queztl.machine.cpu.CpuState;
 import io.queztl.machine.cpu.Feature;
 import io.queztl.machine.cpu.Vcpu;
@@ -65,6 +66,7 @@ final class SoftwareVcpu implements Vcpu, VcpuSignals {
         cpu.shared.exclusive.enter(cpu);
         try {
             interpreter.noteWrites();
+            StealTime.markHalted(cpu, false);
             if (cpu.halted) {
                 Hypercalls.unhalt(cpu);
                 if (cpu.remote != null) {
@@ -72,6 +74,9 @@ final class SoftwareVcpu implements Vcpu, VcpuSignals {
                 }
             }
             VcpuExit exit = Events.run(cpu.index, interpreter::run);
+            if (cpu.halted) {
+                StealTime.markHalted(cpu, true);
+            }
             cpu.counters.exits[Events.kind(exit).ordinal()]++;
             return exit;
         } finally {
@@ -142,7 +147,10 @@ final class SoftwareVcpu implements Vcpu, VcpuSignals {
     /** Makes the vCPU check its attention bits, even if it is halted. */
     private void signal(int attention) {
         cpu.attend(attention);
-        LockSupport.unpark(cpu.thread);
+        Thread thread = cpu.thread;
+        if (thread != Thread.currentThread()) {
+            LockSupport.unpark(thread);
+        }
     }
 
     @Override

@@ -49,6 +49,9 @@ public final class Msrs {
     /** IA32_TSC_ADJUST. */
     public long tscAdjust;
 
+    /** MSR_KVM_STEAL_TIME. */
+    public long stealTime;
+
     /** Any other MSR that is plain storage, by number. */
     public final TreeMap<Integer, Long> others = new TreeMap<>();
 }

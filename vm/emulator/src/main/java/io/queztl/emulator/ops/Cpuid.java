@@ -47,6 +47,7 @@ public final class Cpuid {
                 out[EDX] &= apic(c);
             }
             case 0x8000_0001 -> out[EDX] &= apic(c);
+            case 0x4000_0001 -> out[EAX] = StealTime.offer(c, out[EAX]);
             case 0xb -> {
                 // Behind the last level, too.
                 out[ECX] = out[ECX] & ~0xff | subleaf & 0xff;

@@ -85,6 +85,7 @@ public final class MsrAccess {
 
     /** Puts the MSRs that are plain storage into their state after power-on. */
     static void powerOn(Cpu c) {
+        c.msrs.stealTime = 0;
         c.msrs.others.putAll(STORAGE);
         c.msrs.others.put(MCG_CAP, MCG_CAPABILITIES);
         // Write-back everywhere, as firmware would leave it.
@@ -149,6 +150,7 @@ public final class MsrAccess {
             case GS_BASE -> c.base[Cpu.GS];
             case KERNEL_GS_BASE -> c.msrs.kernelGsBase;
             case TSC_AUX -> c.msrs.tscAux;
+            case StealTime.MSR -> c.msrs.stealTime;
             case KvmClock.SYSTEM_TIME, KvmClock.WALL_CLOCK -> c.msrs.others.getOrDefault(msr, 0L);
             default -> {
                 if (countsNothing(msr) || isBankOfKvm(c, msr) || isEmptyOnIntel(c, msr)) {
@@ -220,7 +222,9 @@ public final class MsrAccess {
                             ? Math.max(1, TimeStamp.clockAt(c, value))
                             : value;
             boolean ok = c.interrupts.hasMsr(msr, true) && c.interrupts.writeMsr(msr, raw);
-            c.attend(Cpu.ATTENTION_INTERRUPT);
+            if (c.guest != null || c.interruptWaits()) {
+                c.attend(Cpu.ATTENTION_INTERRUPT);
+            }
             return ok;
         }
         switch (msr) {
@@ -294,6 +298,9 @@ public final class MsrAccess {
             case TSC_AUX -> c.msrs.tscAux = value & 0xffff_ffffL;
             case KvmClock.SYSTEM_TIME -> {
                 return KvmClock.systemTime(c, value);
+            }
+            case StealTime.MSR -> {
+                return StealTime.write(c, value);
             }
             case KvmClock.WALL_CLOCK -> {
                 return KvmClock.wallClock(c, value);
@@ -397,6 +404,9 @@ public final class MsrAccess {
         into.put(FMASK, c.msrs.fmask);
         into.put(KERNEL_GS_BASE, c.msrs.kernelGsBase);
         into.put(TSC_AUX, c.msrs.tscAux);
+        if (c.msrs.stealTime != 0) {
+            into.put(StealTime.MSR, c.msrs.stealTime);
+        }
     }
 
     /**
@@ -404,6 +414,7 @@ public final class MsrAccess {
      * have are left out, those that are missing are as after power-on.
      */
     public static void restore(Cpu c, Map<Integer, Long> from) {
+        c.msrs.stealTime = 0;
         c.msrs.others.clear();
         c.msrs.others.putAll(STORAGE);
         for (Map.Entry<Integer, Long> e : from.entrySet()) {
@@ -420,6 +431,7 @@ public final class MsrAccess {
                 case FMASK -> c.msrs.fmask = value;
                 case KERNEL_GS_BASE -> c.msrs.kernelGsBase = value;
                 case TSC_AUX -> c.msrs.tscAux = value;
+                case StealTime.MSR -> StealTime.write(c, value);
                 case TSC, FS_BASE, GS_BASE, EFER, APIC_BASE -> {}
                 default -> {
                     int msr = e.getKey();
