@@ -56,7 +56,7 @@ final class Fallback {
                 spare = maker.make(vm, index);
                 spares[index] = spare;
             }
-            spare.restore(withoutClock(withoutFault(before)));
+            spare.restore(withoutRecords(withoutFault(before)));
         } catch (IllegalArgumentException e) {
             return new VcpuExit.Failure(
                     "%s, and the software CPU cannot emulate it either: %s"
@@ -81,10 +81,11 @@ final class Fallback {
         vm.memory().secondStage().gather();
     }
 
-    /** The other CPU would write its own time into the page of KVM's clock. */
-    private static CpuState withoutClock(CpuState s) {
+    /** The other CPU would write into KVM's records of the clock and of steal time. */
+    private static CpuState withoutRecords(CpuState s) {
         SortedMap<Integer, Long> msrs = new TreeMap<>(s.msrs());
         msrs.remove(ModelSpecific.SYSTEM_TIME);
+        msrs.remove(ModelSpecific.STEAL_TIME);
         return new CpuState(
                 s.cpuid(),
                 s.general(),

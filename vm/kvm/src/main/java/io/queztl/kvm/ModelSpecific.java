@@ -21,7 +21,7 @@ import java.util.stream.Stream;
  */
 final class ModelSpecific {
     static final int TSC = 0x10, APIC_BASE = 0x1b, TSC_DEADLINE = 0x6e0;
-    static final int MICROCODE = 0x8b, SYSTEM_TIME = 0x4b56_4d01;
+    static final int MICROCODE = 0x8b, SYSTEM_TIME = 0x4b56_4d01, STEAL_TIME = 0x4b56_4d03;
     private static final int PLATFORM_INFO = 0xce, MISC_ENABLE = 0x1a0, MTRR_DEFAULT_TYPE = 0x2ff;
 
     /** Without this bit of MISC_ENABLE, Linux avoids REP MOVS on Intel's CPUs. */
@@ -66,8 +66,8 @@ final class ModelSpecific {
                                     0xc000_0103, // TSC_AUX
                                     0x4b56_4d00, // the paravirtual clock
                                     SYSTEM_TIME,
-                                    0x4b56_4d03, // steal time, paravirtual EOI
-                                    0x4b56_4d04))
+                                    STEAL_TIME,
+                                    0x4b56_4d04)) // paravirtual EOI
                     .toList();
 
     private static final int HEADER = 8, ENTRY = 16;
