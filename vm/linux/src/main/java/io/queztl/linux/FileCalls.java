@@ -25,6 +25,8 @@ final class FileCalls {
     static final int AT_FDCWD = -100;
     static final int AT_EMPTY_PATH = 0x1000;
     static final int AT_REMOVEDIR = 0x200;
+    private static final int AT_SYMLINK_NOFOLLOW = 0x100;
+    private static final int AT_NO_AUTOMOUNT = 0x800;
 
     private static final int ERANGE = 34;
     private static final int ENODATA = 61;
@@ -105,6 +107,16 @@ final class FileCalls {
         CallBuffer buffer = CallBuffer.take();
         STATX.call(descriptor, buffer.text(""), AT_EMPTY_PATH, FileStatus.MASK, buffer.address);
         return FileStatus.of(buffer.bytes);
+    }
+
+    /** The status of a name, be it a symbolic link; null after any failure. */
+    static @Nullable FileStatus statusIfAny(int folder, String name) {
+        CallBuffer buffer = CallBuffer.take();
+        long path = buffer.text(name);
+        int flags = AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT;
+        return STATX.result(folder, path, flags, FileStatus.MASK, buffer.address) < 0
+                ? null
+                : FileStatus.of(buffer.bytes);
     }
 
     static FileSystemStatus fileSystem(int descriptor) {

@@ -468,6 +468,11 @@ public final class HostFolder implements AutoCloseable {
                     : Optional.of(new Entry((int) LibcFunction.checked("openat", found)));
         }
 
+        /** The status of what {@link #find} would return; null after any failure. */
+        public @Nullable FileStatus statusIfAny(String name) {
+            return only == null ? FileCalls.statusIfAny(descriptor, checked(name)) : null;
+        }
+
         /** Makes a directory. */
         public void mkdir(String name, int mode) {
             checkWhole();

@@ -4,6 +4,8 @@ import static java.lang.foreign.ValueLayout.JAVA_INT;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -54,7 +56,12 @@ public final class Inotify implements AutoCloseable {
 
     private final int descriptor;
     private final EventCounter wakeUp;
-    private final MemorySegment buffer = Arena.ofAuto().allocate(16 << 10, Integer.BYTES);
+
+    /** Not a segment, whose accessors are slow until C2 has compiled them. */
+    private final ByteBuffer buffer =
+            ByteBuffer.allocateDirect(16 << 10).order(ByteOrder.nativeOrder());
+
+    private final long address = MemorySegment.ofBuffer(buffer).address();
     private final MemorySegment polled;
 
     /**
@@ -121,7 +128,7 @@ public final class Inotify implements AutoCloseable {
     /** Returns the queued events without waiting. If they do not end, the last is an overflow. */
     public List<Event> read() {
         List<Event> events = new ArrayList<>();
-        while (readSome(events) > buffer.byteSize() - LONGEST_EVENT) {
+        while (readSome(events) > buffer.capacity() - LONGEST_EVENT) {
             if (events.size() > MOST_EVENTS) {
                 events.add(new Event(-1, OVERFLOW, 0, ""));
                 break;
@@ -131,20 +138,28 @@ public final class Inotify implements AutoCloseable {
     }
 
     private long readSome(List<Event> events) {
-        long bytes = READ.result(descriptor, buffer.address(), buffer.byteSize());
-        for (long at = 0; at < bytes; ) {
-            int length = buffer.get(JAVA_INT, at + 12);
-            String name =
-                    length == 0 ? "" : buffer.getString(at + HEADER, StandardCharsets.ISO_8859_1);
+        long bytes = READ.result(descriptor, address, buffer.capacity());
+        for (int at = 0; at < bytes; ) {
+            int length = buffer.getInt(at + 12);
             events.add(
                     new Event(
-                            buffer.get(JAVA_INT, at),
-                            buffer.get(JAVA_INT, at + 4),
-                            buffer.get(JAVA_INT, at + 8),
-                            name));
+                            buffer.getInt(at),
+                            buffer.getInt(at + 4),
+                            buffer.getInt(at + 8),
+                            name(at + HEADER, length)));
             at += HEADER + length;
         }
         return bytes;
+    }
+
+    private String name(int at, int paddedLength) {
+        byte[] name = new byte[paddedLength];
+        buffer.get(at, name);
+        int length = paddedLength;
+        while (length > 0 && name[length - 1] == 0) {
+            length--;
+        }
+        return new String(name, 0, length, StandardCharsets.ISO_8859_1);
     }
 
     @Override

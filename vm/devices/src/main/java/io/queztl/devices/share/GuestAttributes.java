@@ -55,13 +55,20 @@ public final class GuestAttributes {
     }
 
     /** The host's name of an attribute that the file has; else null. It need not be readable. */
-    private static @Nullable String stored(Share share, Entry file, String name) {
-        for (String stored : file.attributeNames()) {
-            if (stored.endsWith(name) && stored.equals(hostName(share, file.status(), name))) {
+    private static @Nullable String stored(Share share, Inode file, String name) {
+        FileStatus status = file.status();
+        for (String stored : share.notes().otherAttributes(file, status)) {
+            if (stored.endsWith(name) && stored.equals(hostName(share, status, name))) {
                 return stored;
             }
         }
         return null;
+    }
+
+    /** Whether a file has an attribute. */
+    public static boolean has(Share share, Inode file, String name) {
+        checkSupported(name);
+        return stored(share, file, name) != null;
     }
 
     /** Returns a value; null if there is none. */
@@ -101,6 +108,7 @@ public final class GuestAttributes {
         if (!(hostName(share, status, name) instanceof String stored)) {
             throw new ShareException(Notes.hasAttributes(status) ? EPERM : EOPNOTSUPP);
         }
+        share.notes().attributeAdded(status);
         share.change(file, () -> file.setAttribute(stored, value, flags));
     }
 

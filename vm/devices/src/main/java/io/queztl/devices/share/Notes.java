@@ -7,7 +7,9 @@ import io.queztl.linux.HostFolder;
 import io.queztl.linux.HostFolder.Inode;
 import io.queztl.linux.LinuxException;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -108,13 +110,14 @@ public final class Notes {
                     return size() > MOST_IN_MEMORY;
                 }
             };
-    private final NoteCache cache = new NoteCache();
+    private final NoteCache cache;
     private final int owner;
     private final int ownerGroup;
     private final boolean provisional;
     private final boolean readOnly;
 
-    Notes(DefaultOwner owner, boolean readOnly) {
+    Notes(DefaultOwner owner, boolean readOnly, Predicate<FileStatus> isOnOtherMount) {
+        cache = new NoteCache(isOnOtherMount);
         this.owner = owner.user();
         ownerGroup = owner.group();
         provisional = owner.provisional();
@@ -128,7 +131,7 @@ public final class Notes {
      */
     public static Map<String, String> attributesOfCopy(Inode inode, FileStatus s) {
         Map<String, String> attributes = inode.userAttributes();
-        Notes notes = new Notes(new DefaultOwner(0, 0, false), true);
+        Notes notes = new Notes(new DefaultOwner(0, 0, false), true, _ -> true);
         if (!notes.ours(s)) {
             GuestAttributes.adopt(inode, notes.attributeOf(s), attributes);
         }
@@ -140,6 +143,36 @@ public final class Notes {
             attributes.put(ATTRIBUTE, note.toString());
         }
         return attributes;
+    }
+
+    /** Sets whether inotify would report a change of the files of the present request. */
+    public void setWatched(boolean watched) {
+        cache.setWatched(watched);
+    }
+
+    /** Another process has changed a watched file, or could do so unnoticed from now on. */
+    public void changedByOthers() {
+        cache.changedByOthers();
+    }
+
+    /** Returns the names of a file's extended attributes, or none if it has only its note. */
+    List<String> otherAttributes(Inode inode, FileStatus s) {
+        NoteCache.Entry cached = cache.of(s);
+        if (cached.isBare) {
+            return List.of();
+        }
+        List<String> names = inode.attributeNames();
+        cached.isBare = true;
+        for (String name : names) {
+            // Security modules label every file; a guest sees none of that namespace.
+            cached.isBare &= name.equals(attributeOf(s)) || name.startsWith("security.");
+        }
+        return names;
+    }
+
+    /** One of a file's other extended attributes is about to be set. */
+    void attributeAdded(FileStatus s) {
+        cache.remove(s);
     }
 
     /** Whether a file belongs to the user who runs the VM. */
@@ -187,16 +220,12 @@ public final class Notes {
     }
 
     private @Nullable Note stored(Inode inode, FileStatus s, String attribute) {
-        if (cache.get(s) instanceof NoteCache.Entry cached) {
-            return cached.note();
-        }
-        boolean settled = !s.changedRecently();
+        NoteCache.Entry cached = cache.of(s);
         try {
-            Note note = read(inode, attribute);
-            if (settled) {
-                cache.put(s, note);
+            if (!cached.isRead) {
+                cached.setNote(read(inode, attribute));
             }
-            return note;
+            return cached.note;
         } catch (LinuxException e) {
             return e.errno() == EACCES && !readOnly && ours(s) ? readUnreadable(inode, s) : null;
         }
@@ -218,7 +247,7 @@ public final class Notes {
                 } finally {
                     restore(inode, permissions);
                 }
-                cache.put(inode.status(), note);
+                cache.add(inode.status(), true).setNote(note);
             }
             return note;
         } catch (LinuxException e) {
@@ -244,6 +273,7 @@ public final class Notes {
 
     /** Forgets a file whose last name is gone. */
     public void deleted(FileStatus s) {
+        cache.remove(s);
         inMemory.remove(Key.of(s));
     }
 
@@ -344,10 +374,10 @@ public final class Notes {
     public void made(Inode inode, FileStatus s, int maker, int makerGroup, int mode, long device) {
         int by = maker == -1 ? owner : maker;
         Note note = new Note(by, makerGroup, mode, device);
-        cache.remove(s);
         inMemory.remove(Key.of(s));
-        if (!isPlain(s, note)) {
-            put(inode, s, note);
-        }
+        boolean written = !isPlain(s, note) && put(inode, s, note);
+        NoteCache.Entry cached = cache.add(s, false);
+        cached.setNote(written ? note : null);
+        cached.isBare = true;
     }
 }

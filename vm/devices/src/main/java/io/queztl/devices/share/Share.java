@@ -80,7 +80,7 @@ public final class Share implements AutoCloseable {
             overlay = fileSystem.isOverlay();
             inMemory = fileSystem.isInMemory();
         }
-        notes = new Notes(owner, readOnly);
+        notes = new Notes(owner, readOnly, this::isOnOtherMount);
     }
 
     /** Half of what this process may have open, so that the rest of the VM has enough. */

@@ -46,6 +46,10 @@ public final class GuestMemory implements AutoCloseable {
     private final List<RamRegion> regions;
     private final SecondStage secondStage;
     private final long ramBytes;
+
+    /** The RAM at address 0; the rest is at {@link #HIGH_RAM_START}. */
+    private final long lowBytes;
+
     private volatile long bootBytes;
     private volatile @Nullable Pins pins;
     private volatile CodeWatcher codeWatcher = page -> {};
@@ -88,6 +92,7 @@ public final class GuestMemory implements AutoCloseable {
         file = Mmap.available() ? new RamFile(backing, all, reserved(all), arena) : null;
         ram = file == null ? arena.allocate(all, SecondStage.PAGE_SIZE) : file.ram();
         long low = Math.min(bytes, lowLimit);
+        lowBytes = low;
         regions =
                 low == bytes
                         ? List.of(new RamRegion(0, low, 0))
@@ -221,13 +226,11 @@ public final class GuestMemory implements AutoCloseable {
         if (bytes < 0 || guestPhysical < 0 || guestPhysical + bytes < guestPhysical) {
             return false;
         }
-        for (RamRegion r : regions) {
-            if (guestPhysical >= r.guestPhysical()
-                    && guestPhysical + bytes <= r.guestPhysical() + r.bytes()) {
-                return true;
-            }
-        }
-        return false;
+        long end = guestPhysical + bytes;
+        return end <= lowBytes
+                || ramBytes > lowBytes
+                        && guestPhysical >= HIGH_RAM_START
+                        && end - HIGH_RAM_START <= ramBytes - lowBytes;
     }
 
     /**
@@ -241,13 +244,9 @@ public final class GuestMemory implements AutoCloseable {
             throw new GuestMemoryException(guestPhysical, bytes);
         }
         secondStage.fetch(guestPhysical, bytes);
-        for (RamRegion r : regions) {
-            if (guestPhysical - r.guestPhysical() < r.bytes()
-                    && guestPhysical >= r.guestPhysical()) {
-                return r.ramOffset() + guestPhysical - r.guestPhysical();
-            }
-        }
-        return regions.getLast().ramOffset() + regions.getLast().bytes();
+        return guestPhysical < HIGH_RAM_START
+                ? guestPhysical
+                : guestPhysical - HIGH_RAM_START + lowBytes;
     }
 
     /** Returns the guest-physical address of an offset in RAM. */

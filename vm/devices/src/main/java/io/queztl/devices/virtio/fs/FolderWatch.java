@@ -251,10 +251,10 @@ final class FolderWatch implements AutoCloseable {
         }
     }
 
-    /** Reads and drops the events that a request has caused. */
-    synchronized void endRequest(boolean succeeded) {
+    /** Reads and drops the events that a request has caused; returns false if it expected none. */
+    synchronized boolean endRequest(boolean succeeded) {
         if (!changing) {
-            return;
+            return false;
         }
         poll();
         own.end(succeeded, this::report);
@@ -263,6 +263,7 @@ final class FolderWatch implements AutoCloseable {
             inotify.wake();
         }
         ownChanges = true;
+        return true;
     }
 
     /**

@@ -9,9 +9,12 @@ import static io.queztl.devices.virtio.fs.FuseLayout.SETXATTR_EXT;
 
 import io.queztl.devices.share.GuestAcls;
 import io.queztl.devices.share.GuestAttributes;
+import io.queztl.devices.share.RangeLocks;
 import io.queztl.devices.share.ShareException;
+import io.queztl.linux.FileStatus;
 import io.queztl.linux.HostFolder.Entry;
 import io.queztl.linux.Inotify;
+import org.jspecify.annotations.Nullable;
 
 /** The requests about {@link GuestAttributes} and {@link GuestAcls}. */
 final class FuseExtendedAttributes {
@@ -28,16 +31,26 @@ final class FuseExtendedAttributes {
     static void get(FuseSession s, FuseRequest r) {
         int room = r.u32();
         r.skip(4);
-        try (Entry file = s.find(s.nodes.node(r.node))) {
-            String name = r.string();
-            String value =
-                    isAcl(s, name)
-                            ? GuestAcls.get(s.share, file, name)
-                            : GuestAttributes.get(s.share, file, name);
-            if (value == null) {
-                throw new ShareException(ENODATA);
-            }
+        int node = s.nodes.node(r.node);
+        // Linux asks for capabilities and ACLs all the time, so an absent one takes no exception.
+        if (value(s, node, r.string()) instanceof String value) {
             reply(s, value, room);
+        } else {
+            s.reply.error(ENODATA);
+        }
+    }
+
+    private static @Nullable String value(FuseSession s, int node, String name) {
+        boolean acl = isAcl(s, name);
+        if (s.nodes.type(node) == FileStatus.REGULAR
+                && s.handles.of(node) instanceof RangeLocks.Target open
+                && !GuestAttributes.has(s.share, open.file(), name)) {
+            return null;
+        }
+        try (Entry file = s.find(node)) {
+            return acl
+                    ? GuestAcls.get(s.share, file, name)
+                    : GuestAttributes.get(s.share, file, name);
         }
     }
 

@@ -113,7 +113,7 @@ final class FuseFiles {
                         !named
                                 ? s.replyEntry(s.nodes.unnamed(), file, status)
                                 : made
-                                        ? s.replyNew(parent, name, file)
+                                        ? s.replyNew(parent, name, file, status)
                                         : s.replyEntry(parent, name, file);
                 s.openFiles.opened(replyOpen(s, node, access, file, status), status);
             } catch (ShareException | LinuxException e) {
@@ -217,10 +217,11 @@ final class FuseFiles {
         }
         try (Entry directory = s.find(parent);
                 Entry file = directory.find(listed.name())) {
-            if (file.type() != FileStatus.REGULAR) {
+            FileStatus status = file.status();
+            if (status.type() != FileStatus.REGULAR) {
                 return false;
             }
-            s.replyFound(parent, listed.name(), file);
+            s.replyFound(parent, listed.name(), new Locator.Found(file, status));
             return true;
         } catch (ShareException | LinuxException e) {
             return false; // The guest's own lookup reports that.

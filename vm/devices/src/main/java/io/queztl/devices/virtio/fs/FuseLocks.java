@@ -156,8 +156,25 @@ final class FuseLocks {
         }
     }
 
+    /**
+     * Serves a request if it is a close that neither causes an inotify event nor depends on one;
+     * returns false for any other.
+     */
+    boolean closeUnnoticed(FuseSession s, FuseRequest r) {
+        if (r.opcode == FLUSH) {
+            flush(s, r);
+            return true;
+        }
+        if ((r.opcode == RELEASE || r.opcode == RELEASEDIR)
+                && !s.handles.isWritable(s.handles.get(r.first64()).node)) {
+            release(s, r);
+            return true;
+        }
+        return false;
+    }
+
     /** A process has closed a descriptor, which ends all its POSIX locks on the file. */
-    void flush(FuseSession s, FuseRequest r) {
+    private void flush(FuseSession s, FuseRequest r) {
         RangeLocks.Target target = s.handles.get(r.u64()).target;
         r.skip(8);
         if (target != null) {

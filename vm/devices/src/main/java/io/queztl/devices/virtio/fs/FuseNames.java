@@ -29,8 +29,8 @@ final class FuseNames {
 
     static void lookUp(FuseSession s, int parent, String name) {
         try (Entry directory = s.find(parent);
-                Entry entry = s.locator.childIfAny(directory, name)) {
-            s.replyFound(parent, name, entry);
+                Locator.Found found = s.locator.childIfAny(parent, directory, name)) {
+            s.replyFound(parent, name, found);
         } catch (LinuxException e) {
             // The parent is not a directory.
             throw e.errno() == ELOOP || e.errno() == ENOTDIR ? new ShareException(ESTALE) : e;
@@ -45,7 +45,7 @@ final class FuseNames {
             s.share.change(directory, () -> directory.symlink(name, target));
             try (Entry made = s.locator.child(directory, name)) {
                 s.own(r, directory, made, made.status(), 0, 0);
-                s.replyNew(parent, name, made);
+                s.replyNew(parent, name, made, made.status());
             }
         }
     }
@@ -61,7 +61,7 @@ final class FuseNames {
             s.share.change(directory, () -> directory.mkdir(name, permissions));
             try (Entry made = s.locator.child(directory, name)) {
                 s.made(r, directory, made, inherited, mode & Notes.SET_ID, 0);
-                s.replyNew(parent, name, made);
+                s.replyNew(parent, name, made, made.status());
             }
         }
     }
@@ -87,7 +87,7 @@ final class FuseNames {
             try (OpenFile file =
                     s.share.entitled(directory, () -> directory.create(name, 0, permissions))) {
                 s.made(r, directory, file, inherited, noted, device);
-                s.replyNew(parent, name, file);
+                s.replyNew(parent, name, file, file.status());
             }
         }
     }

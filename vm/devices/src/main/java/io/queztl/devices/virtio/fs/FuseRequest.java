@@ -68,6 +68,11 @@ final class FuseRequest {
         return buffer.limit() >= Long.BYTES && buffer.getLong(0) == value;
     }
 
+    /** The first argument, without reading it. */
+    long first64() {
+        return having(Long.BYTES).getLong(0);
+    }
+
     void skip(int count) {
         having(count).position(buffer.position() + count);
     }
@@ -82,11 +87,12 @@ final class FuseRequest {
     /** Bytes up to a zero, one in each character. */
     String string() {
         int start = buffer.position();
-        int length = 0;
-        while (having(1).get() != 0) {
-            length++;
+        int end = start;
+        for (int limit = buffer.limit(); end < limit && bytes[end] != 0; ) {
+            end++;
         }
-        return new String(bytes, start, length, StandardCharsets.ISO_8859_1);
+        skip(end - start + 1);
+        return new String(bytes, start, end - start, StandardCharsets.ISO_8859_1);
     }
 
     /** One name in a directory, which leads nowhere else. */

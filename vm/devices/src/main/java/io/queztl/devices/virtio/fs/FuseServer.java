@@ -11,6 +11,7 @@ import io.queztl.devices.virtio.DescriptorChain;
 import io.queztl.devices.virtio.MalformedRingException;
 import io.queztl.images.disk.ScatterList;
 import io.queztl.linux.LinuxException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A FUSE server for one guest and one {@link Share}; one thread at a time. The guest's kernel
@@ -25,7 +26,7 @@ final class FuseServer {
         AWAITS_LOCK,
         /** It is the agent's, and waits for outdated files. */
         AWAITS_CHANGE,
-        /** It is the agent's or grants a delegation, and its reply waits for nothing. */
+        /** It is the agent's, a close or grants a delegation, and its reply waits for nothing. */
         URGENT,
         /** A refresh may need its reply, which waits only for leases. */
         DATA,
@@ -66,6 +67,12 @@ final class FuseServer {
     private final InputGate gate;
     private final FuseRequest request = new FuseRequest();
 
+    /** The thread that has read the host's changes after its request, and now passes the gate. */
+    private volatile @Nullable Thread polledBy;
+
+    /** Whether the present request has ended by reading them. */
+    private boolean polled;
+
     /**
      * @param wakeAgent runs when the agent's wait is to end; it must not wait itself
      */
@@ -78,7 +85,9 @@ final class FuseServer {
         watch = new FolderWatch(leases, outdated);
         session = new FuseSession(share, reply, leases, watch, outdated, gate);
         gate.addCheck(() -> {
-            if (leases.areInUse() || watch.hasFiles()) {
+            if (polledBy == Thread.currentThread()) {
+                polledBy = null;
+            } else if (leases.areInUse() || watch.hasFiles()) {
                 watch.poll();
             }
         });
@@ -127,6 +136,7 @@ final class FuseServer {
 
         boolean agents = FuseRefresh.isAgents(request);
         boolean passed = false;
+        polled = false;
         try {
             if (agents) {
                 if (!refresh.serve(session, request, chain)) {
@@ -150,6 +160,9 @@ final class FuseServer {
         if (agents || passed) {
             return Served.URGENT;
         }
+        if (polled) {
+            polledBy = Thread.currentThread();
+        }
         return switch (request.opcode) {
             case READ, WRITE, FLUSH, RELEASE, RELEASEDIR -> Served.DATA;
             default -> Served.NEWS;
@@ -171,8 +184,11 @@ final class FuseServer {
         }
     }
 
-    /** Returns whether the reply has passed the gate already. */
+    /** Returns whether the reply has passed the gate already, or need not. */
     private boolean perform(FuseSession s, FuseRequest r, DescriptorChain chain, ScatterList list) {
+        if (locks.closeUnnoticed(s, r)) {
+            return true;
+        }
         if (!s.cache.beginRequest() && r.opcode == OPEN) {
             throw new ShareException(ESTALE); // Linux looks the whole path up again.
         }
@@ -181,11 +197,13 @@ final class FuseServer {
         }
         s.delegations.begin();
         boolean succeeded = false;
+        share.notes().setWatched(s.nodes.has(r.node) && s.cache.isTracked(s.nodes.node(r.node)));
         try {
             dispatch(s, r, chain, list);
             succeeded = true;
         } finally {
-            watch.endRequest(succeeded);
+            share.notes().setWatched(false);
+            polled = watch.endRequest(succeeded);
         }
         return s.delegations.commit(reply);
     }
@@ -222,7 +240,6 @@ final class FuseServer {
             case LSEEK -> FuseFiles.seek(s, r);
             case SYNCFS -> s.unsynced.sync(s);
             case GETLK -> FuseLocks.test(s, r);
-            case FLUSH -> locks.flush(s, r);
             case RELEASE, RELEASEDIR -> locks.release(s, r);
             default -> throw new ShareException(ENOSYS);
         }
@@ -236,7 +253,8 @@ final class FuseServer {
         int offered = r.u32();
         mounted = true;
         reset();
-        session.flags = offered & FLAGS;
+        // A local folder is served by the vCPU that asks, so reading ahead would overlap nothing.
+        session.flags = offered & (share.isLocal() ? FLAGS & ~ASYNC_READ : FLAGS);
         if (watch.hasListener()) {
             session.cache.watchKnown();
         }

@@ -153,16 +153,17 @@ final class FuseSession {
     }
 
     /** Replies to the lookup of a name, which has a file or none. */
-    void replyFound(int directory, String name, @Nullable Entry file) {
+    void replyFound(int directory, String name, Locator.@Nullable Found found) {
         int known = idOf(directory, name);
         Delegation before = new Delegation(known, nodes.id(directory), name);
-        if (file == null) {
+        if (found == null) {
             delegations.lookedUp(before, false);
             replyAbsent(directory);
             return;
         }
         nodes.checkRoom();
-        FileStatus status = file.status();
+        Entry file = found.file();
+        FileStatus status = found.status();
         int node = replyEntry(locator.place(directory, name, status), file, status);
         delegations.lookedUp(before, nodes.id(node) == known);
         if (cache.mayDelegate(node, status)) {
@@ -178,8 +179,7 @@ final class FuseSession {
     }
 
     /** Like {@link #replyEntry(int, String, Inode)}, for a file that the guest has just created. */
-    int replyNew(int directory, String name, Inode file) {
-        FileStatus status = file.status();
+    int replyNew(int directory, String name, Inode file, FileStatus status) {
         int deleted = nodes.identities.node(share.identity(status));
         if (deleted != 0) {
             locator.forget(deleted);

@@ -51,6 +51,7 @@ final class GuestCache {
         this.leases = leases;
         this.watch = watch;
         versions = new DataVersions(share);
+        share.notes().changedByOthers();
     }
 
     /** Begins a request; returns false if the guest may have resolved its path by an old name. */
@@ -60,7 +61,10 @@ final class GuestCache {
         }
         long outdated = leases.outdatedPaths();
         watch.poll();
-        changes = leases.changes();
+        if (changes != leases.changes()) {
+            changes = leases.changes();
+            share.notes().changedByOthers();
+        }
         if (moves != leases.moves()) {
             moves = leases.moves();
             tracked.clear();
@@ -156,6 +160,7 @@ final class GuestCache {
         leases.renamed(name);
         if (!isTracked(directory)) {
             tracked.clear();
+            share.notes().changedByOthers();
             leases.conflict();
         }
     }
@@ -163,7 +168,10 @@ final class GuestCache {
     /** The guest has forgotten a node. */
     void forgotten(int node, int id) {
         tracked.clear(node);
-        watch.remove(id);
+        if (nodes.type(node) == FileStatus.DIRECTORY) {
+            share.notes().changedByOthers();
+            watch.remove(id);
+        }
     }
 
     /** The guest was granted a lock. */

@@ -20,6 +20,7 @@ final class Handles {
     private static final class OpenNode {
         final SequencedSet<Handle> handles = new LinkedHashSet<>();
         final CacheStamp stamp = new CacheStamp();
+        int writers;
     }
 
     private final PathTree tree;
@@ -48,8 +49,7 @@ final class Handles {
 
     /** Whether a node is open for writing. */
     boolean isWritable(int node) {
-        return byNode.get(node) instanceof OpenNode open
-                && open.handles.stream().anyMatch(handle -> handle.access != 0);
+        return byNode.get(node) instanceof OpenNode open && open.writers > 0;
     }
 
     /** Null if the node is not open. */
@@ -83,7 +83,9 @@ final class Handles {
         last = Math.max(last, handle.number);
         tree.keep(handle.node);
         if (handle.target != null) {
-            byNode.computeIfAbsent(handle.node, node -> new OpenNode()).handles.add(handle);
+            OpenNode open = byNode.computeIfAbsent(handle.node, node -> new OpenNode());
+            open.handles.add(handle);
+            open.writers += handle.access != 0 ? 1 : 0;
         }
     }
 
@@ -95,8 +97,11 @@ final class Handles {
             handle.flock = FuseLayout.F_UNLCK;
         }
         OpenNode open = byNode.get(handle.node);
-        if (open != null && open.handles.remove(handle) && open.handles.isEmpty()) {
-            byNode.remove(handle.node);
+        if (open != null && open.handles.remove(handle)) {
+            open.writers -= handle.access != 0 ? 1 : 0;
+            if (open.handles.isEmpty()) {
+                byNode.remove(handle.node);
+            }
         }
     }
 

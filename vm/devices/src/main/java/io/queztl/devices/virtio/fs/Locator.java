@@ -51,6 +51,8 @@ final class Locator {
     /** The directories whose name another file has taken, each with the ID of its last parent. */
     private final Map<Integer, Integer> displaced = new HashMap<>();
 
+    private @Nullable Entry root;
+
     Locator(Share share, Nodes nodes, Handles handles) {
         this.share = share;
         this.nodes = nodes;
@@ -107,7 +109,10 @@ final class Locator {
     /** The file of a node if it is where it was seen last; else null. */
     @Nullable Entry atPath(int node) {
         if (node == PathTree.ROOT) {
-            return share.folder().find("");
+            if (root == null) {
+                root = share.folder().find("");
+            }
+            return root.duplicate();
         }
         try {
             return nodes.path(node) instanceof String path
@@ -298,9 +303,35 @@ final class Locator {
         return share.entitled(directory, () -> directory.find(name));
     }
 
+    /** A file, which the receiver must close, and its present status. */
+    record Found(Entry file, FileStatus status) implements AutoCloseable {
+        @Override
+        public void close() {
+            file.close();
+        }
+    }
+
     /** Like {@link #child}, but null if there is no such name. */
-    @Nullable Entry childIfAny(Entry directory, String name) {
-        return share.entitled(directory, () -> directory.findIfAny(name)).orElse(null);
+    @Nullable Found childIfAny(int parent, Entry directory, String name) {
+        // Linux looks up each directory of a path again when it creates a file.
+        int node = tree.find(parent, name);
+        if (node >= 0
+                && pins.get(node) instanceof Entry pin
+                && directory.statusIfAny(name) instanceof FileStatus status
+                && !share.isOnOtherMount(status)
+                && share.identity(status).equals(nodes.identities.of(node))) {
+            return new Found(pin.duplicate(), status);
+        }
+        Entry file = share.entitled(directory, () -> directory.findIfAny(name)).orElse(null);
+        if (file == null) {
+            return null;
+        }
+        try {
+            return new Found(file, file.status());
+        } catch (LinuxException e) {
+            file.close();
+            throw e;
+        }
     }
 
     /** Returns the node for a file that has a name in a directory, retained for the caller. */
@@ -399,5 +430,9 @@ final class Locator {
 
     void close() {
         pins.clear();
+        if (root != null) {
+            root.close();
+            root = null;
+        }
     }
 }
