@@ -33,6 +33,9 @@ public final class KernelCommandLine {
      */
     private static final String HALT_POLLING = " cpuidle_haltpoll.force=1";
 
+    /** Has the boot loader patch the kernel, so that shared folders need no interrupts. */
+    private static final String POLLED_SHARES = "queztl.virtiofs_poll=1";
+
     /** Hides errors too: some kernels report devices that a VM never has. Panics are shown. */
     private static final String HIDDEN = " quiet loglevel=3";
 
@@ -62,10 +65,15 @@ public final class KernelCommandLine {
         return users.isEmpty() ? line : line + " " + users;
     }
 
+    /** Builds the command line of the stock kernel for a guest that may get shared folders. */
+    public static String ofSharing(@Nullable String append, boolean verbose) {
+        return of(null, append == null ? POLLED_SHARES : POLLED_SHARES + " " + append, verbose);
+    }
+
     /** Builds the command line of the stock kernel for an image; see {@link #of}. */
     public static String ofImage(@Nullable String append, boolean verbose) {
         String own = CONTAINER + HALT_POLLING;
-        return of(null, append == null ? own : own + " " + append, verbose);
+        return ofSharing(append == null ? own : own + " " + append, verbose);
     }
 
     /**

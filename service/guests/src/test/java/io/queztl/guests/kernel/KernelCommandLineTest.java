@@ -29,8 +29,8 @@ class KernelCommandLineTest {
                 .isEqualTo("console=ttyS0 panic=-1 cryptomgr.notests nosmp");
         assertThat(KernelCommandLine.ofImage("nosmp", true))
                 .endsWith(
-                        "notests cgroup_disable=pressure cgroup.memory=nokmem,nosocket"
-                                + " cpuidle_haltpoll.force=1 nosmp");
+                        "notests queztl.virtiofs_poll=1 cgroup_disable=pressure"
+                                + " cgroup.memory=nokmem,nosocket cpuidle_haltpoll.force=1 nosmp");
     }
 
     @Test

@@ -249,12 +249,7 @@ public final class BootFiles implements AutoCloseable {
         VmConfig config =
                 machine(VmConfig.of(kernel == null ? LATER : kernel))
                         .withInitrd(initrd)
-                        .withCommandLine(
-                                withCpuOptions(
-                                        KernelCommandLine.of(
-                                                kernel,
-                                                kernel == null ? linux.append() : append(linux),
-                                                linux.verbose())))
+                        .withCommandLine(withCpuOptions(commandLine(kernel, linux)))
                         .withUnpackInitrd(linux.unpackInitrd());
         boolean stockInitrd = initrd == null && (kernel == null || exec != null);
         if (kernel == null || stockInitrd) {
@@ -267,6 +262,16 @@ public final class BootFiles implements AutoCloseable {
             }
         }
         return complete(config, null);
+    }
+
+    private String commandLine(@Nullable Path kernel, Guest.Linux linux) {
+        if (kernel != null) {
+            return KernelCommandLine.of(kernel, append(linux), linux.verbose());
+        }
+        // One cached guest serves all VMs that have devices.
+        return spec.devices().isEmpty()
+                ? KernelCommandLine.of(null, linux.append(), linux.verbose())
+                : KernelCommandLine.ofSharing(linux.append(), linux.verbose());
     }
 
     private Path stockInitramfs(StockGuest guest, @Nullable String exec, boolean verbose)
@@ -311,7 +316,7 @@ public final class BootFiles implements AutoCloseable {
         String line =
                 spec.guest() instanceof Guest.Image
                         ? KernelCommandLine.ofImage(linux.append(), linux.verbose())
-                        : KernelCommandLine.of(null, linux.append(), linux.verbose());
+                        : KernelCommandLine.ofSharing(linux.append(), linux.verbose());
         return machine(VmConfig.of(LATER))
                 .withCommandLine(withCpuOptions(line))
                 .withUnpackInitrd(linux.unpackInitrd());

@@ -80,6 +80,23 @@ class ShareTest {
         assertThat(source.resolve("file1")).exists();
     }
 
+    /** A busy host makes the worker serve some requests, whose replies need interrupts. */
+    @Test
+    void stockKernel_collectsRepliesWithoutInterrupts() throws Exception {
+        String script =
+                """
+                count() { awk '/virtio.*requests/ { sum += $2 } END { print sum }' /proc/interrupts; }
+                for round in 1 2 3 4 5; do
+                    before=$(count)
+                    for n in $(seq 100); do echo $n >/mnt/out/file; done
+                    echo $(($(count) - before))
+                done | sort -n | head -n 1
+                """;
+        String share = Files.createDirectory(folder.resolve("out")) + ":out:rw";
+        Queztl.Result result = user(false).run("run", "--share", share, "--exec", script);
+        assertThat(Integer.parseInt(result.out().strip())).as("of 400 requests").isLessThan(200);
+    }
+
     @ParameterizedTest(name = "as an ordinary user: {0}")
     @ValueSource(booleans = {false, true})
     void usersOfTheGuest_canUseWhatTheyMake(boolean ordinary) throws Exception {

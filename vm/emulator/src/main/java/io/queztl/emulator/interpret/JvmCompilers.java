@@ -25,8 +25,9 @@ public final class JvmCompilers {
     private static final long SECONDS = 2_000_000_000;
 
     /**
-     * Interrupts and page faults, each of which runs Java code. With stored translations a busy
-     * guest interprets little, but has so many within a second or two; a boot has fewer.
+     * Interrupts and page faults, or accesses to devices, each of which runs Java code. With stored
+     * translations a busy guest interprets little, but has so many within a second or two; a boot
+     * has fewer.
      */
     private static final long EVENTS = 8_000;
 
@@ -126,7 +127,8 @@ public final class JvmCompilers {
     }
 
     private static boolean hasManyEvents(Cpu c) {
-        return c.counters.interrupts + c.counters.faults[PAGE_FAULT] > EVENTS;
+        return c.counters.interrupts + c.counters.faults[PAGE_FAULT] > EVENTS
+                || c.counters.devices > EVENTS;
     }
 
     /** To be called now and then by each vCPU. */

@@ -26,6 +26,9 @@ final class Bytes {
         }
     }
 
+    /** As Linux's limit for the name of a symbol. */
+    static final int LONGEST_TEXT = 512;
+
     private final MemorySegment data;
 
     Bytes(MemorySegment data) {
@@ -70,6 +73,15 @@ final class Bytes {
 
     long i64(long offset) {
         return data.get(GuestMemory.I64, check(offset, 8));
+    }
+
+    /** The bytes up to a zero, one in each character; at most {@value #LONGEST_TEXT}. */
+    String text(long offset) {
+        StringBuilder text = new StringBuilder();
+        for (int each; text.length() < LONGEST_TEXT && (each = u8(offset + text.length())) != 0; ) {
+            text.append((char) each);
+        }
+        return text.toString();
     }
 
     /** A part, sharing the same bytes. */

@@ -1,5 +1,6 @@
 package io.queztl.vmm.boot;
 
+import io.queztl.linux.Log;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.vmm.boot.BootException.Code;
 import io.queztl.vmm.layout.Layout;
@@ -79,6 +80,10 @@ final class LinuxLoader {
         memory.write(Layout.COMMAND_LINE, commandLine);
         writeSetupData(memory);
         SpareMemory.locate(elf, memory);
+        if (VirtioFsPatch.isWanted(request.commandLine())
+                && !VirtioFsPatch.apply(elf.segments().getFirst(), memory)) {
+            Log.debugf(LinuxLoader.class, "the patch for virtio-fs does not fit this kernel");
+        }
         writeBootParams(memory, image, initrd, request.rsdpAddress());
         return elf.is64()
                 ? new BootEntry(BootEntry.Mode.LONG, entry, 0, 0, Layout.BOOT_PARAMS, "linux64")
