@@ -1,11 +1,12 @@
 #!/bin/bash
-# Adds the JVM's three AOT caches to a package's folder, so that no user's first job trains them.
+# Adds the JVM's three AOT caches to a package's folder, so that no user's first job trains them, and
+# translations of the stock kernel (docs/inside/starts.md#stored-translations).
 #
 #   usage: train-aot.sh FOLDER [PATH]
 #
 # The JVM accepts a cache only if the jars have the paths and times of its training. So the folder
 # is mounted at PATH, where it will be installed, in a private namespace. If the host forbids that,
-# the package gets no caches. They hold no machine code, and so suit any CPU.
+# the package gets no caches. The AOT caches hold no machine code, and so suit any CPU.
 set -euo pipefail
 shopt -s nullglob dotglob
 limit_seconds=1200
@@ -49,10 +50,18 @@ train() {
     daemon=$!
     trap 'kill $daemon 2>/dev/null || true; "${queztl[@]}" cluster demo --down; wait' EXIT
     "${queztl[@]}" run --exec true
+    "${0%/*}/train-translations.sh" "$work/queztl/docker-engine" "$path/stock/debian/busybox"
     "${queztl[@]}" cluster demo -n 1
     collect aot
     collect plain.aot
     collect daemon.aot
+    env -i HOME="$work" "$path/runtime/bin/java" -XX:+UseSerialGC --enable-native-access=io.queztl.linux \
+        --module-path "$path/dist" -m io.queztl.runner/io.queztl.runner.cpu.PackagedTranslations
+    if [ -d "$path/translations" ]; then
+        echo "These files hold pages of Linux and BusyBox, and translations of them. See ../stock/SOURCES.txt." \
+            >"$path/translations/SOURCES.txt"
+        chmod -R a+rX "$path/translations"
+    fi
     echo "$path $(stat -c %Y "$path/dist/.checksum")" >"$path/queztl.aot.for"
 }
 
@@ -65,7 +74,7 @@ fi
 
 folder=$(cd "$1" && pwd)
 path=${2:-$folder}
-rm -f "$folder"/queztl.*aot "$folder/queztl.aot.for"
+rm -rf "$folder"/queztl.*aot "$folder/queztl.aot.for" "$folder/translations"
 namespace=()
 [ "$path" = "$folder" ] || namespace=(unshare --map-root-user --mount)
 if [ ! -d "${path%/*}" ] || ! "${namespace[@]}" true 2>/dev/null; then

@@ -1,6 +1,7 @@
 package io.queztl.emulator;
 
 import io.queztl.emulator.interpret.StoredCode;
+import io.queztl.emulator.machinecode.RegionArchive;
 import java.io.IOException;
 import java.nio.file.Path;
 
@@ -22,7 +23,14 @@ public final class TranslatedCode {
         code.open(folder, key);
     }
 
-    /** Stops using it. */
+    /** Also uses a package's archive if it suits this host; after {@link #start}. */
+    public void open(PackagedCode packaged) throws IOException {
+        if (!code.hasPackaged() && packaged.open(code.start()) instanceof RegionArchive archive) {
+            code.usePackaged(archive);
+        }
+    }
+
+    /** Stops using them. */
     public void close() throws IOException {
         code.close();
     }

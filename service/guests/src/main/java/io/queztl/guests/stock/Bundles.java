@@ -68,8 +68,8 @@ public final class Bundles {
         return home.environment().getOrDefault(VARIABLE, "");
     }
 
-    /** A package has its jars in {@code dist}, and {@code stock} beside that. */
-    private static @Nullable Path ofPackage() {
+    /** Returns the bundle of a package, {@code stock} beside its jars' {@code dist}; or null. */
+    public static @Nullable Path ofPackage() {
         CodeSource code = Bundles.class.getProtectionDomain().getCodeSource();
         URL jar = code == null ? null : code.getLocation();
         if (jar == null || !jar.toString().matches("file:/.*/dist/[^/]+\\.jar")) {

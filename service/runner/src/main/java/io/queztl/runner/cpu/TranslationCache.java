@@ -4,6 +4,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.Privileges;
+import io.queztl.emulator.PackagedCode;
 import io.queztl.emulator.TranslatedCode;
 import io.queztl.emulator.UntranslatedCode;
 import io.queztl.linux.Broker;
@@ -85,9 +86,7 @@ public final class TranslationCache implements AutoCloseable {
                     .name("queztl-translations")
                     .start(() -> writeWhenDue(own, missing, key, done));
             written = done;
-            if (folder != null) {
-                own.open(folder, key);
-            }
+            open(own, folder, key);
         } catch (IOException | CommandException e) {
             Log.debug(TranslationCache.class, "the loading of translations", e);
         }
@@ -100,11 +99,19 @@ public final class TranslationCache implements AutoCloseable {
         }
         try {
             String key = TranslationWriter.key(code.start());
-            if (store.find(key) instanceof Path folder) {
-                code.open(folder, key);
-            }
+            open(code, store.find(key), key);
         } catch (IOException | CommandException e) {
             Log.debug(TranslationCache.class, "the loading of translations", e);
+        }
+    }
+
+    private static void open(TranslatedCode code, @Nullable Path folder, String key)
+            throws IOException {
+        if (PackagedTranslations.find() instanceof PackagedCode packaged) {
+            code.open(packaged);
+        }
+        if (folder != null) {
+            code.open(folder, key);
         }
     }
 

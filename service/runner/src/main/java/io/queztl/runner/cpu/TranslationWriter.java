@@ -57,7 +57,10 @@ public final class TranslationWriter {
                         StandardOpenOption.WRITE)) {
             if (lock.tryLock() != null
                     && !code.write(
-                            folder, key, () -> goOn.getAsBoolean() && Files.exists(folder))) {
+                            folder,
+                            key,
+                            PackagedTranslations.find(),
+                            () -> goOn.getAsBoolean() && Files.exists(folder))) {
                 store.discard(key); // the programs that are still in use fill the next one
             }
         }

@@ -7,6 +7,7 @@ import io.queztl.base.process.HostIo;
 import io.queztl.runner.console.StdioMode;
 import io.queztl.runner.cpu.AcceleratorPolicy;
 import io.queztl.runner.cpu.SelectedAccelerator;
+import io.queztl.runner.cpu.TranslationCache;
 import io.queztl.vmm.builder.VirtualMachine;
 import java.io.IOException;
 import java.time.Duration;
@@ -43,6 +44,7 @@ public final class BootAhead {
             BuiltVm built = factory.boot(factory.files().configWithoutImage(), cache);
             try (VirtualMachine vm = built.vm()) {
                 Objects.requireNonNull(built.agent()).expectEarly();
+                new TranslationCache(home, accelerator).loadReadOnly();
                 vm.start();
                 vm.prepareSaving();
                 if (awaitCacheable(built)) {

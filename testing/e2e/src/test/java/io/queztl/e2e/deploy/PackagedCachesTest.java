@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The AOT caches that {@code scripts/train-aot.sh} adds to the packages. */
+/** The AOT caches and translations that {@code scripts/train-aot.sh} adds to the packages. */
 class PackagedCachesTest {
     @Test
     @Timeout(value = 30, unit = TimeUnit.MINUTES)
@@ -37,6 +37,8 @@ class PackagedCachesTest {
                                 "XDG_CACHE_HOME=" + cache,
                                 installed + "/queztl"));
         try {
+            assertThat(user.run("run", "--stats", "--exec", "true").err())
+                    .containsPattern("\n  stored +[1-9]");
             user.done("run", "-d", "--name", "vm", "--exec", "sleep 1000");
             user.done("docker");
             assertThat(mappedCaches(installed)).contains("queztl.aot", "queztl.plain.aot");

@@ -20,6 +20,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Pages of 64-bit guest code that wait to be translated into a {@link RegionArchive}. This holds no
@@ -40,7 +41,8 @@ public final class NewCode {
     /** A restore may still change those of a VM. */
     private final Supplier<Set<Feature>> features;
 
-    NewCode(Supplier<Set<Feature>> features) {
+    /** Has no pages yet. */
+    public NewCode(Supplier<Set<Feature>> features) {
         this.features = features;
     }
 
@@ -88,7 +90,12 @@ public final class NewCode {
 
     /** Returns what the translation depends on, besides the build. */
     public String describe() {
-        return "host " + HostCode.describeHost() + "\nguest " + features.get() + "\n";
+        return "host " + HostCode.describeHost() + "\n" + describeGuest();
+    }
+
+    /** Returns the part of {@link #describe} that is the same on every host. */
+    public String describeGuest() {
+        return "guest " + features.get() + "\n";
     }
 
     RegionArchive.BlockDecoder newDecoder() {
@@ -103,16 +110,30 @@ public final class NewCode {
     /**
      * Removes pages, and translates them into an archive.
      *
+     * @param packaged what VMs use for the pages that the archive lacks
      * @param goOn asked before each page
      * @return false if the archive is full
      */
-    public boolean write(Path folder, String key, HostCode code, BooleanSupplier goOn)
+    public boolean write(
+            Path folder,
+            String key,
+            @Nullable RegionArchive packaged,
+            HostCode code,
+            BooleanSupplier goOn)
             throws IOException {
-        try (ArchiveWriter writer = new ArchiveWriter(folder, key, code, newDecoder())) {
+        try (ArchiveWriter writer = new ArchiveWriter(folder, key, packaged, code, newDecoder())) {
             while (!writer.isFull() && goOn.getAsBoolean() && pages.poll() instanceof Page next) {
                 writer.add(next.bytes, next.offsets, next.hot);
             }
             return !writer.isFull();
+        }
+    }
+
+    /** Fills a new archive with the portable code of another. */
+    public void copyPortable(RegionArchive source, Path folder, String key, HostCode code)
+            throws IOException {
+        try (ArchiveWriter writer = new ArchiveWriter(folder, key, null, code, newDecoder())) {
+            writer.copyPortable(source);
         }
     }
 }

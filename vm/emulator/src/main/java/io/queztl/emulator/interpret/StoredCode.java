@@ -35,6 +35,9 @@ public final class StoredCode {
 
     private volatile @Nullable Source source;
 
+    /** For the pages that {@link #source} lacks. */
+    private volatile @Nullable Source packaged;
+
     /**
      * @param first any vCPU of the VM
      */
@@ -61,9 +64,22 @@ public final class StoredCode {
         }
     }
 
-    /** Stops using it. */
+    /** Whether it has a package's archive. */
+    public boolean hasPackaged() {
+        return packaged != null;
+    }
+
+    /** Also uses a package's archive from now on, and closes it with the other. */
+    public void usePackaged(RegionArchive archive) {
+        packaged = new Source(archive, collected.newDecoder());
+    }
+
+    /** Stops using them. */
     public void close() throws IOException {
         if (source instanceof Source from) {
+            from.archive.close();
+        }
+        if (packaged instanceof Source from) {
             from.archive.close();
         }
     }
@@ -81,16 +97,23 @@ public final class StoredCode {
 
     /** Returns the stored region for the present content of a page, or null. */
     @Nullable HostRegion find(Cpu c, long physical) {
-        Source from = source;
-        HostRegion region =
-                from == null
-                        ? null
-                        : from.archive.load(read(physical), physical, code, from.decoder);
+        if (source == null && packaged == null) {
+            return null;
+        }
+        byte[] page = read(physical);
+        HostRegion region = load(source, page, physical);
+        if (region == null) {
+            region = load(packaged, page, physical);
+        }
         if (region != null) {
             c.counters.storedRegions++;
             c.counters.userDecoded += c.cpl == 3 ? region.size() / LOADS_PER_DECODING : 0;
         }
         return region;
+    }
+
+    private @Nullable HostRegion load(@Nullable Source from, byte[] page, long physical) {
+        return from == null ? null : from.archive.load(page, physical, code, from.decoder);
     }
 
     private byte[] read(long physical) {

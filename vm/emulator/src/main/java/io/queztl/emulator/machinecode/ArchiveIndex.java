@@ -52,6 +52,11 @@ final class ArchiveIndex {
                 : -1;
     }
 
+    /** Returns the offsets of all records. */
+    int[] offsets() {
+        return Arrays.stream(entries).mapToInt(entry -> (int) entry).sorted().toArray();
+    }
+
     /** Replaces the file by one that also has these offsets, by their pages' hashes. */
     void write(Path folder, Map<Integer, Integer> added) throws IOException {
         long[] all = new long[entries.length + added.size()];

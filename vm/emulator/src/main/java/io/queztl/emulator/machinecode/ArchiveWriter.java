@@ -12,6 +12,7 @@ import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Translates pages of guest code, one region for each, and appends them to a {@link RegionArchive}.
@@ -31,13 +32,24 @@ public final class ArchiveWriter implements Closeable {
     private final Rule.Book rules = new Rule.Book(HostCode.hostFeatures());
     private final RandomAccessFile out;
     private final RegionArchive archive;
+    private final @Nullable RegionArchive packaged;
 
     /** The offsets of the new records, by their pages' hashes. */
     private final Map<Integer, Integer> added = new HashMap<>();
 
-    /** Opens or starts the archive in a folder, for VMs whose machine code is like this one's. */
-    public ArchiveWriter(Path folder, String key, HostCode code, RegionArchive.BlockDecoder decoder)
+    /**
+     * Opens or starts the archive in a folder, for VMs whose machine code is like this one's.
+     *
+     * @param packaged what those VMs use for the pages that this archive lacks
+     */
+    public ArchiveWriter(
+            Path folder,
+            String key,
+            @Nullable RegionArchive packaged,
+            HostCode code,
+            RegionArchive.BlockDecoder decoder)
             throws IOException {
+        this.packaged = packaged;
         this.folder = folder;
         this.code = code;
         this.decoder = decoder;
@@ -67,6 +79,9 @@ public final class ArchiveWriter implements Closeable {
      */
     public void add(byte[] page, BitSet offsets, BitSet hot) throws IOException {
         int[] stored = archive.offsets(page);
+        if (stored.length == 0 && packaged != null) {
+            stored = packaged.offsets(page);
+        }
         BitSet all = (BitSet) offsets.clone();
         BitSet newHot = (BitSet) hot.clone();
         for (int offset : stored) {
@@ -77,25 +92,43 @@ public final class ArchiveWriter implements Closeable {
                 && (all.cardinality() - stored.length) * GROWTH <= stored.length) {
             return;
         }
-        List<Part> parts = parts(page, all);
+        List<Part> parts = parts(page, all, false);
         if (parts.size() > stored.length) {
-            HostRegion r = writer.write(code, 0, 0, parts, new int[parts.size()]);
-            r.announced = enteredFromOutside(parts);
-            long end = out.length();
-            out.seek(end);
-            out.write(archive.encode(page, r, writer));
-            added.put(ArchiveIndex.hash(page), (int) end);
+            append(page, parts);
         }
     }
 
-    private List<Part> parts(byte[] page, BitSet offsets) {
+    /** Adds the blocks of another archive whose machine code would be the same on most hosts. */
+    public void copyPortable(RegionArchive source) throws IOException {
+        for (int record : source.index.offsets()) {
+            if (source.pageAt(record) instanceof byte[] page) {
+                BitSet offsets = new BitSet();
+                Arrays.stream(source.offsets(page)).forEach(offsets::set);
+                List<Part> parts = parts(page, offsets, true);
+                if (!parts.isEmpty()) {
+                    append(page, parts);
+                }
+            }
+        }
+    }
+
+    private void append(byte[] page, List<Part> parts) throws IOException {
+        HostRegion r = writer.write(code, 0, 0, parts, new int[parts.size()]);
+        r.announced = enteredFromOutside(parts);
+        long end = out.length();
+        out.seek(end);
+        out.write(archive.encode(page, r, writer));
+        added.put(ArchiveIndex.hash(page), (int) end);
+    }
+
+    private List<Part> parts(byte[] page, BitSet offsets, boolean portable) {
         List<Part> parts = new ArrayList<>();
         int count = 0;
         for (int at = offsets.nextSetBit(0);
                 at >= 0 && count < MAX_INSTRUCTIONS;
                 at = offsets.nextSetBit(at + 1)) {
             Insn[] insns = decoder.decode(page, at);
-            if (insns.length != 0 && !setsX87Pointers(insns)) {
+            if (insns.length != 0 && canStore(insns, portable)) {
                 parts.add(new Part(at, insns, insns[insns.length - 1].end));
                 count += insns.length;
             }
@@ -103,14 +136,14 @@ public final class ArchiveWriter implements Closeable {
         return parts;
     }
 
-    /** Those need more of a region than an archive has. */
-    private boolean setsX87Pointers(Insn[] insns) {
+    /** The x87's pointers need more of a region than an archive has. */
+    private boolean canStore(Insn[] insns, boolean portable) {
         for (Insn i : insns) {
-            if (rules.of(i).setsPointers) {
-                return true;
+            if (rules.of(i).setsPointers || portable && !rules.of(i).isPortable) {
+                return false;
             }
         }
-        return false;
+        return true;
     }
 
     /** Returns the numbers of the parts that calls return to, or that no other one leads to. */

@@ -225,6 +225,11 @@ public final class HostCode {
         return HOST.toString();
     }
 
+    /** Whether this host can run what {@link ArchiveWriter#copyPortable} has written on any. */
+    public static boolean runsPortableCode() {
+        return HOST.containsAll(Rule.PORTABLE);
+    }
+
     RegionWriter newWriter() {
         return new RegionWriter(HOST, routines, false);
     }

@@ -106,6 +106,13 @@ public final class RegionArchive implements Closeable {
         }
     }
 
+    /** Returns the unverified page of the record at an offset; null if the file is too short. */
+    synchronized byte @Nullable [] pageAt(int offset) throws IOException {
+        byte[] page = new byte[PAGE];
+        file.seek(Integer.toUnsignedLong(offset) + RECORD_HEAD);
+        return file.read(page) == PAGE ? page : null;
+    }
+
     /** Returns where the stored blocks of a page begin. */
     synchronized int[] offsets(byte[] page) {
         IntBuffer in = read(page);

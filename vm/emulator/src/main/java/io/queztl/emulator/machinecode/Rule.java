@@ -4,6 +4,7 @@ import io.queztl.emulator.decode.Insn;
 import io.queztl.emulator.decode.InstructionTable;
 import io.queztl.emulator.decode.Operand;
 import io.queztl.emulator.decode.Row;
+import io.queztl.machine.cpu.CpuLevel;
 import io.queztl.machine.cpu.Feature;
 import java.util.EnumSet;
 import java.util.Locale;
@@ -140,7 +141,13 @@ final class Rule {
 
     private static final Set<String> APPROXIMATE = Set.of("rcpps", "rcpss", "rsqrtps", "rsqrtss");
 
+    /** The features of x86-64-v3 that a host's kernel lists. */
+    static final Set<Feature> PORTABLE = portable();
+
     final Way way;
+
+    /** It is the same on all hosts that have {@link #PORTABLE}. */
+    final boolean isPortable;
 
     /** The instruction needs vector or x87 registers: bits of {@link Frame#VECTORS}. */
     final int vectors;
@@ -161,6 +168,10 @@ final class Rule {
         String family = r.semantics.substring(0, Math.max(0, r.semantics.indexOf('.')));
         String name = r.semantics.substring(r.semantics.indexOf('.') + 1);
         Way w = way(r, family, name);
+        isPortable =
+                w == Way.INTERPRET
+                        || IMITATED.contains(w)
+                        || PORTABLE.containsAll(r.features) && !APPROXIMATE.contains(name);
         if (!IMITATED.contains(w) && !host.containsAll(r.features)) {
             w = family.equals("Sha") ? Way.SHA : Way.INTERPRET;
         }
@@ -183,6 +194,12 @@ final class Rule {
         boolean toMemory = isX87(family) && !r.operands.isEmpty() && mayBeMemory(r);
         writesFirst = toMemory ? STORES.matcher(r.mnemonic).lookingAt() : !compares;
         writesSecond = name.equals("xchg") || name.equals("xadd") || name.equals("mulx");
+    }
+
+    private static Set<Feature> portable() {
+        Set<Feature> all = CpuLevel.V3.features();
+        all.removeAll(CpuLevel.emulatedByKvm());
+        return all;
     }
 
     private static boolean setsPointers(String family, String name) {

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import io.queztl.emulator.ExecutionMode;
 import io.queztl.emulator.interpret.NewCode;
 import io.queztl.emulator.interpret.StoredCode;
+import io.queztl.emulator.machinecode.RegionArchive;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -82,7 +83,7 @@ final class StoredCodeTest {
         stored.start().moveTo(sent);
         NewCode received = NewCode.read(new ByteArrayInputStream(sent.toByteArray()));
         assertThat(received.describe()).isEqualTo(stored.start().describe());
-        assertThat(received.write(folder, KEY, stored.hostCode(), () -> true)).isTrue();
+        assertThat(received.write(folder, KEY, null, stored.hostCode(), () -> true)).isTrue();
         return loaded;
     }
 
@@ -93,6 +94,33 @@ final class StoredCodeTest {
         assertThat(runAndStore(FIVE, 5)).isEqualTo(2);
         assertThat(runAndStore(THREE, 3)).isEqualTo(2);
         assertThat(folder.resolve("regions")).hasSize(bytes);
+    }
+
+    @Test
+    void packagedArchive_servesPagesThatTheOwnLacks_andHasOnlyPortableCode(
+            @TempDir Path packaged, @TempDir Path own) throws IOException {
+        // pclmulqdq xmm0, xmm0, 0; ret
+        String beyondV3 = "660f3a44c000c3";
+        runAndStore(beyondV3, 0);
+        try (Guest g = guest(THREE);
+                RegionArchive source = new RegionArchive(folder, KEY)) {
+            StoredCode stored = stored(g);
+            stored.start().copyPortable(source, packaged, "a package", stored.hostCode());
+        }
+
+        for (String function : List.of(THREE, beyondV3)) {
+            try (Guest g = guest(function);
+                    RegionArchive archive = new RegionArchive(packaged, "a package")) {
+                StoredCode stored = stored(g);
+                stored.usePackaged(archive);
+                boolean portable = function.equals(THREE);
+                assertThat(run(g)).isEqualTo(portable ? 3 * ROUNDS : 0);
+                assertThat(g.cpu.counters.storedRegions).isEqualTo(portable ? 2 : 1);
+                int _ = stored.collect();
+                stored.start().write(own, KEY, archive, stored.hostCode(), () -> true);
+                assertThat(Files.size(own.resolve("regions")) == 0).isEqualTo(portable);
+            }
+        }
     }
 
     @Test

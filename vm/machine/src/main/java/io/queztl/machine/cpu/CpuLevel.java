@@ -70,7 +70,8 @@ public enum CpuLevel {
                 FPU, TSC, MSR, PAE, CX8, CMOV, CLFLUSH, MMX, FXSR, SSE, SSE2, SYSCALL, LM);
     }
 
-    private Set<Feature> features() {
+    /** Returns its features. */
+    public Set<Feature> features() {
         Set<Feature> all = baseline();
         all.addAll(emulatedByKvm());
         all.addAll(List.of(DE, PSE, MCE, MCA, SEP, MTRR, PGE, PAT, PSE36, NX));
