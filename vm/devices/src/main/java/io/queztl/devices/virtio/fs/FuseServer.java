@@ -85,9 +85,7 @@ final class FuseServer {
         watch = new FolderWatch(leases, outdated);
         session = new FuseSession(share, reply, leases, watch, outdated, gate);
         gate.addCheck(() -> {
-            if (polledBy == Thread.currentThread()) {
-                polledBy = null;
-            } else if (leases.areInUse() || watch.hasFiles()) {
+            if (polledBy != Thread.currentThread() && (leases.areInUse() || watch.hasFiles())) {
                 watch.poll();
             }
         });
@@ -113,6 +111,11 @@ final class FuseServer {
             case INIT, DESTROY, FSYNC, FSYNCDIR, SYNCFS, FALLOCATE, SETLKW -> Served.NOT_YET;
             default -> finish(chain, list);
         };
+    }
+
+    /** The reply to the last request has passed the gate. */
+    void gatePassed() {
+        polledBy = null;
     }
 
     private void begin(int queue, DescriptorChain chain) {

@@ -273,6 +273,7 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
         }
         if (result != Served.URGENT) {
             passGate();
+            server.gatePassed();
         }
         if (result == Served.NEWS && withheld.withhold(queue - REQUESTS, chain)) {
             retry.schedule();
