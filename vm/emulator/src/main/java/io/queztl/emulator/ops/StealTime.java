@@ -1,6 +1,7 @@
 package io.queztl.emulator.ops;
 
 import io.queztl.emulator.cpu.Cpu;
+import io.queztl.machine.cpu.CpuIdentity;
 import io.queztl.machine.cpu.Feature;
 
 /**
@@ -18,15 +19,14 @@ public final class StealTime {
     private static final int RECORD_BYTES = 64, PREEMPTED = 16;
     private static final long ENABLED = 1, RESERVED = RECORD_BYTES - 2;
 
-    /** KVM_FEATURE_PV_UNHALT, which the portable CPU models lack. */
-    private static final int PV_UNHALT = 1 << 7;
-
     private StealTime() {}
 
     /** Returns KVM's paravirtual features of a vCPU, given those of its CPUID table. */
     static int offer(Cpu c, int features) {
         boolean useful =
-                c.shared.topology.cpus() > 1 && c.remote == null && (features & PV_UNHALT) != 0;
+                c.shared.topology.cpus() > 1
+                        && c.remote == null
+                        && (features & CpuIdentity.PV_UNHALT) != 0;
         return useful ? features | 1 << Feature.KVM_STEAL_TIME.bit : features;
     }
 

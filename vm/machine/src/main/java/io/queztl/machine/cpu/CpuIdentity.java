@@ -40,7 +40,9 @@ public record CpuIdentity(
 
     private static final int VENDOR_BYTES = 12;
     private static final int MAX_CACHES = 8;
-    private static final int PV_UNHALT = 1 << 7;
+
+    /** KVM_FEATURE_PV_UNHALT, which the portable CPU models lack. */
+    public static final int PV_UNHALT = 1 << 7;
 
     private static final List<Cache> DEFAULT_CACHES =
             List.of(
