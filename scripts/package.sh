@@ -1,7 +1,7 @@
 #!/bin/sh
 # Builds the packages for users without a checkout: an archive with its own Java and the stock kernel
 # and, if dpkg-deb is available, an equivalent Debian package. Both go to target/package. --archive
-# builds only the archive, and --folder only its content, both without AOT caches.
+# builds only the archive, and --folder only its content, both without AOT caches and translations.
 set -eu
 cd "$(dirname "$0")/.."
 . scripts/jdk.sh
