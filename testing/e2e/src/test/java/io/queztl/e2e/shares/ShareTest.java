@@ -86,15 +86,15 @@ class ShareTest {
         String script =
                 """
                 count() { awk '/virtio.*requests/ { sum += $2 } END { print sum }' /proc/interrupts; }
-                for round in 1 2 3 4 5; do
+                for round in $(seq 200); do
                     before=$(count)
-                    for n in $(seq 100); do echo $n >/mnt/out/file; done
-                    echo $(($(count) - before))
-                done | sort -n | head -n 1
+                    for n in 1 2 3; do echo $n >/mnt/out/file; done
+                    [ "$(count)" != "${before:-none}" ] || { echo none; exit; }
+                done
                 """;
         String share = Files.createDirectory(folder.resolve("out")) + ":out:rw";
         Queztl.Result result = user(false).run("run", "--share", share, "--exec", script);
-        assertThat(Integer.parseInt(result.out().strip())).as("of 400 requests").isLessThan(200);
+        assertThat(result.out()).as("interrupts in the best round").isEqualTo("none\n");
     }
 
     @ParameterizedTest(name = "as an ordinary user: {0}")
