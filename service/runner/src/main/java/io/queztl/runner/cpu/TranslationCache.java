@@ -107,7 +107,7 @@ public final class TranslationCache implements AutoCloseable {
 
     private static void open(TranslatedCode code, @Nullable Path folder, String key)
             throws IOException {
-        if (PackagedTranslations.find() instanceof PackagedCode packaged) {
+        if (TranslationWriter.packaged() instanceof PackagedCode packaged) {
             code.open(packaged);
         }
         if (folder != null) {
