@@ -1,4 +1,4 @@
-/* The library that a confined JVM loads. It enforces nothing: the kernel and the broker do. */
+/* The library that a confined JVM loads, and one that forks. It enforces nothing: the kernel and the broker do. */
 #ifndef LIBRARY_H
 #define LIBRARY_H
 

@@ -5,6 +5,7 @@ import io.queztl.api.LaunchJson;
 import io.queztl.api.LaunchRequest;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.ImageOverrides;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
@@ -16,6 +17,7 @@ import io.queztl.base.process.QueztlProgram;
 import io.queztl.linux.DescriptorSocket;
 import io.queztl.linux.Log;
 import io.queztl.linux.Reasons;
+import io.queztl.node.process.ForkedRunner;
 import io.queztl.node.process.RunnerConnection;
 import io.queztl.node.process.StandbyRunner;
 import io.queztl.store.pool.PoolKey;
@@ -33,6 +35,8 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
+import java.util.Map;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -154,10 +158,25 @@ public final class Launcher {
             }
             AotCache.make(home);
             if (standbyFor(vm) instanceof StandbyRunner next) {
-                next.prepareWhenIdle(LaunchJson.write(request, home));
+                next.prepareWhenIdle(LaunchJson.write(example(request), home));
             }
             return name;
         }
+    }
+
+    /**
+     * Returns a request without its command, variables and labels: later runners inherit the
+     * standby runner's memory.
+     */
+    static LaunchRequest example(LaunchRequest request) {
+        VmSpec spec = request.vm().spec();
+        Guest.Image image = (Guest.Image) spec.guest();
+        ImageOverrides user = new ImageOverrides(Map.of(), null, image.changes().user(), null);
+        Guest plain =
+                Guest.Image.of(image.image(), List.of("true"), user, image.linux())
+                        .pulled(image.pull());
+        VmDefinition vm = VmDefinition.of(spec.booting(plain));
+        return new LaunchRequest(vm, request.id(), request.log(), null, false, null);
     }
 
     private @Nullable StandbyRunner standbyFor(VmDefinition vm) {
@@ -181,9 +200,9 @@ public final class Launcher {
             return RunnerConnection.toWorker(worker);
         }
         if (standbyFor(request.vm()) instanceof StandbyRunner runner
-                && runner.take() instanceof Process process) {
-            Log.debugf(Launcher.class, "the standby runner %d runs the VM", process.pid());
-            return RunnerConnection.toProcess(home, process, request);
+                && runner.fork() instanceof ForkedRunner fork) {
+            Log.debugf(Launcher.class, "the standby runner's fork %d runs the VM", fork.pid());
+            return RunnerConnection.toFork(home, fork, request);
         }
         Log.debugf(Launcher.class, "starting a runner, which logs to %s", log);
         try {

@@ -244,7 +244,11 @@ final class GuestRun {
         if (built.phase() != BuiltVm.Phase.PAUSED) {
             vm.restore();
         }
-        translations.load();
+        if (dropPrivileges) {
+            translations.load();
+        } else {
+            translations.loadReadOnly();
+        }
         // A confined process could not build the VM again.
         boolean trial = !Privileges.isStrict() && KvmTrial.applies(built, spec);
         if (trial) {

@@ -39,9 +39,12 @@ import io.queztl.store.vm.VmJournal;
 import io.queztl.store.vm.VmLock;
 import io.queztl.store.vm.VmMetadata;
 import io.queztl.store.vm.VmRun;
+import java.io.BufferedInputStream;
 import java.io.FileDescriptor;
+import java.io.FileInputStream;
 import java.io.FileOutputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -82,29 +85,42 @@ public final class RunnerMain {
             if (problem != null) {
                 throw new CommandException(ErrorCode.HOST_FAILURE, problem + ".");
             }
-            Privileges.ofCommand(home);
             Images.setEnvironment(home.environment());
             VmRunner.prepare();
             String standby = System.getProperty(QueztlProgram.STANDBY);
-            if (standby != null) {
-                if (standby.equals(QueztlProgram.Standby.START.name())) {
-                    WarmUp.forStart(home, System.in);
-                } else {
-                    IncomingMigration.warmUp();
-                    WarmUp.untilInput(home, System.in);
+            InputStream in = System.in;
+            if (QueztlProgram.Standby.START.name().equals(standby)) {
+                if (!new RunnerTemplate(home).serve()) {
+                    return ExitStatus.OK;
                 }
+                // The buffer of System.in may hold further commands.
+                in = new FileInputStream(FileDescriptor.in);
             }
-            request = LaunchJson.readRequest(System.in.readNBytes(MAX_REQUEST_BYTES), home);
+            Privileges.ofCommand(home);
+            if (QueztlProgram.Standby.MIGRATION.name().equals(standby)) {
+                IncomingMigration.warmUp();
+                WarmUp.untilInput(home, in);
+            }
+            request = LaunchJson.readRequest(readRequest(in), home);
             if (request.log() == null) {
                 throw new CommandException(ErrorCode.INTERNAL, "the launch request has no 'log'.");
             }
             if (standby != null) {
                 DescriptorSocket.replace(2, request.log());
             }
-        } catch (IOException | RuntimeException e) {
+        } catch (IOException | InterruptedException | RuntimeException e) {
             return reject(channel, Failures.classify(e));
         }
         return DetachedRun.run(home, request, channel, RunnerFactory.of(home));
+    }
+
+    /**
+     * Standard input may be the socket whose closing tells the launcher that this runner is gone.
+     */
+    private static byte[] readRequest(InputStream in) throws IOException {
+        byte[] request = new BufferedInputStream(in).readNBytes(MAX_REQUEST_BYTES);
+        DescriptorSocket.replace(0, Path.of("/dev/null"));
+        return request;
     }
 
     private static int reject(EventChannel channel, CommandException e) {

@@ -43,6 +43,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Does the host's part of a container's start in a scratch folder, so that the JVM has loaded and
@@ -50,6 +51,16 @@ import java.util.OptionalInt;
  */
 final class StartRehearsal {
     private StartRehearsal() {}
+
+    /** Returns the VM of a launch request; null if the line is none. */
+    static @Nullable VmSpec spec(Home home, byte[] request) {
+        try {
+            return LaunchJson.readRequest(request, home).vm().spec();
+        } catch (RuntimeException e) {
+            Log.debug(StartRehearsal.class, "the example of a start", e);
+            return null;
+        }
+    }
 
     /**
      * Rehearses a launch request as far as that is still possible.

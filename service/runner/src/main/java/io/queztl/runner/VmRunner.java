@@ -52,7 +52,7 @@ import org.jspecify.annotations.Nullable;
  * through its control socket.
  */
 public final class VmRunner {
-    private static final long BOOT_POLL_NANOS = 20_000_000;
+    private static final long REHEARSAL_POLL_NANOS = 10_000_000;
 
     private final Home home;
     private final VmSpec requested;
@@ -64,7 +64,7 @@ public final class VmRunner {
     private @Nullable IncomingMigration incoming;
     private @Nullable MemoryPromise standbyMemory;
     private boolean rehearsal;
-    private @Nullable BooleanSupplier abandonsBoot;
+    private @Nullable BooleanSupplier endsRehearsal;
 
     /**
      * Creates a runner for a VM that is deleted when it exits.
@@ -117,18 +117,18 @@ public final class VmRunner {
         return this;
     }
 
-    /** Like {@link #rehearsal()}; a guest that still boots is stopped once the later VM is due. */
+    /** Like {@link #rehearsal()}; its guest is stopped once the later VM is due. */
     VmRunner rehearsal(BooleanSupplier laterVmIsDue) {
-        abandonsBoot = laterVmIsDue;
+        endsRehearsal = laterVmIsDue;
         return rehearsal();
     }
 
-    private static void stopBootWhen(BooleanSupplier due, BuiltVm built) {
-        while (!built.vm().ended() && !built.status().isListening()) {
+    private static void stopWhen(BooleanSupplier due, VirtualMachine vm) {
+        while (!vm.ended()) {
             if (due.getAsBoolean()) {
-                built.vm().stop();
+                vm.stop();
             }
-            LockSupport.parkNanos(BOOT_POLL_NANOS);
+            LockSupport.parkNanos(REHEARSAL_POLL_NANOS);
         }
     }
 
@@ -217,11 +217,11 @@ public final class VmRunner {
             if (incoming == null) {
                 PortReports.printChosen(built.config(), vm, io.err());
             }
-            if (abandonsBoot instanceof BooleanSupplier due) {
+            if (endsRehearsal instanceof BooleanSupplier due) {
                 Thread.ofPlatform()
                         .daemon()
                         .name("queztl-rehearsal")
-                        .start(() -> stopBootWhen(due, built));
+                        .start(() -> stopWhen(due, vm));
             }
             GuestRun guest =
                     new GuestRun(context, built, socket, memory, volumes, listener, incoming);
@@ -251,7 +251,7 @@ public final class VmRunner {
         VmSource[] sources = {
             new StandbySource(standby),
             new SnapshotSource(),
-            new EntrypointCache(),
+            rehearsal ? _ -> null : new EntrypointCache(), // its image is temporary
             new DistroCacheSource(),
             new BootCacheSource(),
             new ColdBootSource()

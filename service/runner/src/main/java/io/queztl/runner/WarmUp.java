@@ -14,12 +14,9 @@ import io.queztl.runner.cpu.HostKvm;
 import io.queztl.runner.start.BootAhead;
 import io.queztl.store.pool.PoolKey;
 import io.queztl.vmm.config.VmException;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.time.Duration;
-import java.util.Optional;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -32,11 +29,6 @@ final class WarmUp {
 
     private static final Duration BRIEF = Duration.ofMillis(500);
 
-    /** A boot for the sake of later warm-ups must not slow a new installation's first jobs. */
-    private static final Duration BEFORE_BOOT = Duration.ofSeconds(45);
-
-    private static final Duration POLL = Duration.ofMillis(20);
-
     /** On a host that stays busy, rehearsals would only take time from the user's guests. */
     private static final Duration BUSY_LIMIT = Duration.ofSeconds(5);
 
@@ -46,7 +38,21 @@ final class WarmUp {
 
     /** Warms up a standby runner, until that is done or its launch request has arrived. */
     static void untilInput(Home home, InputStream request) {
-        BooleanSupplier over = () -> hasArrived(request);
+        until(home, () -> hasArrived(request));
+    }
+
+    /** Like {@link #untilInput}, unless the stock guest would have to boot. */
+    static void ifCached(Home home, BooleanSupplier over) {
+        try {
+            if (BootAhead.isCached(home, stockGuest())) {
+                until(home, over);
+            }
+        } catch (IOException | CommandException | VmException e) {
+            Log.debug(WarmUp.class, "the search for the stock guest", e);
+        }
+    }
+
+    private static void until(Home home, BooleanSupplier over) {
         while (rehearsed < REHEARSALS
                 && IdleCpu.await(BUSY_LIMIT, over)
                 && rehearse(home, AcceleratorChoice.AUTO, over)) {
@@ -62,48 +68,8 @@ final class WarmUp {
         }
     }
 
-    /** Like {@link #untilInput}, after a line with an earlier request, whose start is rehearsed. */
-    static void forStart(Home home, InputStream in) throws IOException {
-        Optional<ProcessHandle> sender = ProcessHandle.current().parent();
-        ByteArrayOutputStream example = new ByteArrayOutputStream();
-        for (int next; (next = in.read()) >= 0 && next != '\n'; ) {
-            example.write(next);
-        }
-        boolean software = !mayUseKvm(home, AcceleratorChoice.AUTO);
-        boolean booted =
-                !hasArrived(in) && StartRehearsal.run(home, example.toByteArray(), software);
-        if (software && !booted && (!needsBoot(home) || staysUnused(in, sender))) {
-            untilInput(home, in);
-        }
-        if (in.available() == 0) {
-            // Otherwise the first collection would fall into the start.
-            System.gc();
-        }
-    }
-
-    private static boolean needsBoot(Home home) {
-        try {
-            return BootAhead.isDue(home, stockGuest());
-        } catch (IOException | CommandException | VmException e) {
-            Log.debug(WarmUp.class, "the search for the stock guest", e);
-            return true;
-        }
-    }
-
     private static VmSpec stockGuest() {
         return PoolKey.anyVm().restoredUnder(AcceleratorChoice.SOFTWARE);
-    }
-
-    /** Waits for {@link #BEFORE_BOOT}; false as soon as the request arrives or its sender exits. */
-    private static boolean staysUnused(InputStream request, Optional<ProcessHandle> sender) {
-        long end = System.nanoTime() + BEFORE_BOOT.toNanos();
-        while (System.nanoTime() - end < 0) {
-            if (hasArrived(request) || !sender.map(ProcessHandle::isAlive).orElse(false)) {
-                return false;
-            }
-            LockSupport.parkNanos(POLL.toNanos());
-        }
-        return true;
     }
 
     /** Warms up a runner whose source is waiting. */
@@ -112,6 +78,11 @@ final class WarmUp {
         while (System.nanoTime() - end < 0 && rehearse(home, vm.accelerator(), () -> false)) {
             rehearsed++;
         }
+    }
+
+    /** Whether a VM that does not choose its accelerator may get KVM. */
+    static boolean mayUseKvm(Home home) {
+        return mayUseKvm(home, AcceleratorChoice.AUTO);
     }
 
     private static boolean mayUseKvm(Home home, AcceleratorChoice choice) {

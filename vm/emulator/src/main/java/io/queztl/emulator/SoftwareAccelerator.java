@@ -90,6 +90,15 @@ public final class SoftwareAccelerator implements Accelerator {
                 });
     }
 
+    /** Sets whether VMs run only for HotSpot to compile their code, which it then does early. */
+    public static void setWarmingUp(boolean warmingUp) {
+        if (warmingUp) {
+            JvmCompilers.compileEagerly();
+        } else {
+            JvmCompilers.spareVcpus();
+        }
+    }
+
     /** Returns why hot code becomes bytecode and not machine code on this host, or null. */
     public static @Nullable String machineCodeProblem() {
         return HostCode.problem();

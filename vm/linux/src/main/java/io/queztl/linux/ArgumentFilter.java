@@ -89,10 +89,7 @@ public final class ArgumentFilter {
         }
         if (!scoped) {
             for (int number : SIGNALS) {
-                rules.when(
-                        FilterRules.ALLOW,
-                        call(number),
-                        argument(0, (int) ProcessHandle.current().pid()));
+                rules.when(FilterRules.ALLOW, call(number), argument(0, (int) OwnProcess.pid()));
             }
             refuse(rules, EPERM, SIGNALS);
             refuse(rules, EPERM, TKILL);

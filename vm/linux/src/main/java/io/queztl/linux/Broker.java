@@ -3,7 +3,6 @@ package io.queztl.linux;
 import java.io.BufferedOutputStream;
 import java.io.FileOutputStream;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.OutputStream;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
@@ -27,10 +26,9 @@ public final class Broker {
      */
     public static final int LEAST_ABI = 3, ALL_THREADS_ABI = 8;
 
-    private static final int RTLD_NOW_GLOBAL = 0x102, VERSION = 1, ELIBBAD = 80;
-    private static final LibcFunction DLSYM = LibcFunction.ofLong("dlsym");
+    private static final int VERSION = 1;
 
-    private final long library;
+    private final ConfineLibrary library = new ConfineLibrary();
     private final LibcFunction begin;
     private final LibcFunction restrict;
     private final LibcFunction lookup;
@@ -45,17 +43,11 @@ public final class Broker {
      */
     public Broker(String log) throws IOException {
         try (Arena local = Arena.ofConfined();
-                Memfd code = resource("confine.so", local);
-                Memfd program = resource("broker", local)) {
-            long path = local.allocateFrom(path(code)).address();
-            library = LibcFunction.ofLong("dlopen").once(path, RTLD_NOW_GLOBAL);
-            if (library == 0) {
-                throw new LinuxException("dlopen", ELIBBAD);
-            }
-            begin = function("queztl_begin", true, local);
-            restrict = function("queztl_restrict", true, local);
-            lookup = function("queztl_substitute", false, local);
-            function("queztl_start", true, local)
+                Memfd program = ConfineLibrary.resource("broker", local)) {
+            begin = library.function("queztl_begin", true, local);
+            restrict = library.function("queztl_restrict", true, local);
+            lookup = library.function("queztl_substitute", false, local);
+            library.function("queztl_start", true, local)
                     .call(
                             "starting the broker",
                             program.descriptor(),
@@ -90,7 +82,7 @@ public final class Broker {
 
     private void pass(String name, String text, Arena arena) {
         MemorySegment bytes = arena.allocateFrom(text);
-        function(name, true, arena).call(bytes.address(), bytes.byteSize());
+        library.function(name, true, arena).call(bytes.address(), bytes.byteSize());
     }
 
     /** Gives up a right to {@link AccessRules#PUBLISH} once. */
@@ -101,7 +93,7 @@ public final class Broker {
                             ValueLayout.JAVA_BYTE,
                             new AccessRules().allow(AccessRules.PUBLISH, target).encode());
             // Without a broker there is no such right.
-            function("queztl_renounce", true, local).once(rule.address(), rule.byteSize());
+            library.function("queztl_renounce", true, local).once(rule.address(), rule.byteSize());
         }
     }
 
@@ -116,10 +108,11 @@ public final class Broker {
         try (Arena local = Arena.ofConfined();
                 Memfd file = Memfd.create("queztl-pages", 0)) {
             try (OutputStream out =
-                    new BufferedOutputStream(new FileOutputStream(path(file)), 1 << 16)) {
+                    new BufferedOutputStream(
+                            new FileOutputStream(ConfineLibrary.path(file)), 1 << 16)) {
                 pages.writeTo(out);
             }
-            function("queztl_translate", true, local).call(file.descriptor());
+            library.function("queztl_translate", true, local).call(file.descriptor());
         }
     }
 
@@ -133,28 +126,6 @@ public final class Broker {
                         0,
                         LibcFunction.systemCall("landlock_create_ruleset", 444, 444)
                                 .once(0, 0, VERSION));
-    }
-
-    /** {@link FileCalls} would link all its functions for this, at every start. */
-    private static String path(Memfd file) {
-        return "/proc/self/fd/" + file.descriptor();
-    }
-
-    private static Memfd resource(String name, Arena local) throws IOException {
-        try (InputStream in = Broker.class.getResourceAsStream(name)) {
-            if (in == null) {
-                throw new IOException("Queztl's jar lacks the file " + name);
-            }
-            MemorySegment bytes = local.allocateFrom(ValueLayout.JAVA_BYTE, in.readAllBytes());
-            Memfd file = Memfd.create("queztl-" + name, bytes.byteSize());
-            LibcFunction.ofLong("write").call(file.descriptor(), bytes.address(), bytes.byteSize());
-            return file;
-        }
-    }
-
-    private LibcFunction function(String name, boolean narrow, Arena local) {
-        return LibcFunction.at(
-                name, DLSYM.once(library, local.allocateFrom(name).address()), narrow);
     }
 
     /**

@@ -47,6 +47,16 @@ public final class ChildProcesses {
         WAITPID.result(process, 0, OF_ANY_KIND);
     }
 
+    /** Waits until a child has ended; returns its status as a shell does, or 0 if it is none. */
+    public static int awaitStatus(int process) {
+        try (Arena local = Arena.ofConfined()) {
+            MemorySegment status = local.allocate(JAVA_INT);
+            WAITPID.result(process, status.address(), 0);
+            int signal = status.get(JAVA_INT, 0) & 0x7f;
+            return signal == 0 ? status.get(JAVA_INT, 0) >> 8 & 0xff : 128 + signal;
+        }
+    }
+
     /** Sends a signal to a process, if it exists. */
     public static void signal(int process, int signal) {
         KILL.once(process, signal);

@@ -252,6 +252,16 @@ public final class DescriptorSocket implements AutoCloseable {
         return all;
     }
 
+    int descriptor() {
+        return descriptor;
+    }
+
+    /** Makes the socket this process's standard input and output; it must still be closed. */
+    public void becomeStandardStreams() {
+        Calls.DUP2.call(descriptor, 0);
+        Calls.DUP2.call(descriptor, 1);
+    }
+
     /** Nothing more will be sent, which the other side sees. */
     public void endSending() {
         Calls.SHUTDOWN.once(descriptor, SHUT_WR);

@@ -49,6 +49,14 @@ public final class Terminal {
         }
     }
 
+    /** Whether standard input is a pipe whose writers have all closed it. */
+    public static boolean hasInputEnded() {
+        try (Arena local = Arena.ofConfined()) {
+            // A struct pollfd for descriptor 0 without events: poll always reports a hang-up.
+            return LibcFunction.ofInt("poll").once(local.allocate(8, 4).address(), 1, 0) > 0;
+        }
+    }
+
     /** Makes this process the first of a session without a terminal, unless it leads its group. */
     public static void leaveSession() {
         if (Mmap.available()) {

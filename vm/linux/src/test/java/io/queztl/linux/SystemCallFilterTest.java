@@ -72,7 +72,7 @@ class SystemCallFilterTest {
     }
 
     /** What this JVM has on its paths; tests of a module are a patch of it, and on neither. */
-    private static String classPath() throws Exception {
+    static String classPath() throws Exception {
         URL own = SystemCallFilterTest.class.getResource("SystemCallFilterTest.class");
         Path tests = Path.of(own.toURI()).resolve("../../../..").normalize();
         return String.join(

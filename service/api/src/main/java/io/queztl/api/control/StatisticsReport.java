@@ -1,11 +1,13 @@
 package io.queztl.api.control;
 
+import io.queztl.linux.OwnProcess;
 import java.lang.management.ClassLoadingMXBean;
 import java.lang.management.CompilationMXBean;
 import java.lang.management.GarbageCollectorMXBean;
 import java.lang.management.ManagementFactory;
 import java.lang.management.MemoryPoolMXBean;
 import java.lang.management.MemoryUsage;
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Locale;
 import java.util.Map;
@@ -65,7 +67,11 @@ public final class StatisticsReport {
         ClassLoadingMXBean classes = ManagementFactory.getClassLoadingMXBean();
         s.put("classesLoaded", classes.getLoadedClassCount());
         s.put("classesUnloaded", classes.getUnloadedClassCount());
-        s.put("uptimeSeconds", ManagementFactory.getRuntimeMXBean().getUptime() / 1e3);
+        long uptime =
+                OwnProcess.sinceFork() instanceof Duration age
+                        ? age.toMillis()
+                        : ManagementFactory.getRuntimeMXBean().getUptime();
+        s.put("uptimeSeconds", uptime / 1e3);
         return s;
     }
 

@@ -6,6 +6,7 @@ import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.DemoNode;
 import io.queztl.base.files.Home;
 import io.queztl.linux.Log;
+import io.queztl.linux.OwnProcess;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
@@ -216,7 +217,7 @@ public final class AotCache {
     /** Like {@link #make(Home)}, for a VM in this process, which is not confined yet. */
     public static void makeAfterThisRun(Home home) {
         if (System.getProperty(FILE) != null) {
-            make(home, DELAY_SECONDS, ProcessHandle.current().pid());
+            make(home, DELAY_SECONDS, OwnProcess.pid());
         }
     }
 

@@ -2,6 +2,7 @@ package io.queztl.base.process;
 
 import io.queztl.base.files.Home;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.OwnProcess;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -27,8 +28,7 @@ public final class Failpoints {
         }
         try {
             DurableFiles.writeUnsynced(
-                    Path.of(folder, step + ".reached"),
-                    Long.toString(ProcessHandle.current().pid()));
+                    Path.of(folder, step + ".reached"), Long.toString(OwnProcess.pid()));
             while (Files.exists(Path.of(folder, step))) {
                 Thread.sleep(POLL_MILLIS);
             }

@@ -3,6 +3,7 @@ package io.queztl.base.process;
 import io.queztl.base.files.DemoNode;
 import io.queztl.base.files.Home;
 import io.queztl.linux.Log;
+import io.queztl.linux.OwnProcess;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -74,7 +75,7 @@ public final class HelperJvm {
                                 "-cp",
                                 absolute("java.class.path"),
                                 MAIN));
-        command.add(Long.toString(ProcessHandle.current().pid()));
+        command.add(Long.toString(OwnProcess.pid()));
         command.addAll(variables(home.environment(), FOLDER_VARIABLES));
         if (Log.isDebug()) {
             command.add(ProcessLog.DEBUG + "=1");

@@ -10,6 +10,7 @@ import static io.queztl.linux.AccessRules.WRITE;
 
 import io.queztl.base.files.Home;
 import io.queztl.linux.AccessRules;
+import io.queztl.linux.OwnProcess;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -95,7 +96,7 @@ final class JvmAccess {
 
     /** For jcmd, crash reports, Flight Recorder and the training of the AOT cache. */
     private static void addDiagnostics(AccessRules rules) {
-        long pid = ProcessHandle.current().pid();
+        long pid = OwnProcess.pid();
         Path tmp = Path.of("/tmp");
         rules.allow(CHANGE | LISTEN, tmp, ".java_pid" + pid, ".java_pid" + pid + ".tmp");
         rules.allow(NEW, tmp, "hs_err_pid" + pid + ".log");
@@ -123,7 +124,7 @@ final class JvmAccess {
             } else if (option.startsWith(AOT_RECORDING)) {
                 rules.allow(CHANGE, Path.of(option.substring(AOT_RECORDING.length())));
             } else if (option.startsWith(ERROR_FILE)) {
-                String pid = Long.toString(ProcessHandle.current().pid());
+                String pid = Long.toString(OwnProcess.pid());
                 rules.allow(
                         READ | WRITE,
                         Path.of(option.substring(ERROR_FILE.length()).replace("%p", pid)));

@@ -1,6 +1,7 @@
 package io.queztl.base.process;
 
 import io.queztl.base.files.Home;
+import io.queztl.linux.OwnProcess;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -70,6 +71,9 @@ public final class QueztlProgram {
 
     private static final List<String> LINK_HEAP = List.of("-Xms16m", "-Xmn8m");
 
+    /** Forks would share the file with the JVM's counters. */
+    private static final String FORKABLE = "-XX:+PerfDisableSharedMem";
+
     /** Prefixes of the options that are for this process alone. */
     private static final List<String> NOT_INHERITED =
             List.of(
@@ -136,6 +140,9 @@ public final class QueztlProgram {
     public static ProcessBuilder standbyRunner(Home home, Standby purpose) {
         ProcessBuilder builder = runner(home);
         builder.command().add(1, "-D" + STANDBY + "=" + purpose);
+        if (purpose == Standby.START) {
+            builder.command().add(1, FORKABLE);
+        }
         return builder;
     }
 
@@ -227,7 +234,11 @@ public final class QueztlProgram {
                 command.add(withoutDaemon(argument));
             }
             if (argument.equals(MAIN) || argument.endsWith("/" + MAIN)) {
-                command.set(0, ProcessHandle.current().info().command().orElse(command.getFirst()));
+                command.set(
+                        0,
+                        ProcessHandle.of(OwnProcess.pid())
+                                .flatMap(own -> own.info().command())
+                                .orElse(command.getFirst()));
                 AotCache.removeFrom(command);
                 AotCache.addTo(command);
                 return command;

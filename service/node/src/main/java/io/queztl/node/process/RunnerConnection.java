@@ -13,15 +13,21 @@ import io.queztl.linux.Log;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.InputStreamReader;
 import java.io.OutputStream;
+import java.nio.channels.Channels;
+import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,16 +44,20 @@ public final class RunnerConnection implements AutoCloseable {
     /** An empty element marks the end. */
     private final BlockingQueue<Optional<LaunchEvent>> events = new LinkedBlockingQueue<>();
 
-    private final @Nullable Process process;
+    /** Completes when the runner exits; null for a pool worker. */
+    private final @Nullable CompletableFuture<Integer> status;
 
     /** A new process that is still starting ends with this one. */
     private final @Nullable ShutdownHook hook;
 
     private final Thread reader;
 
-    private RunnerConnection(@Nullable Process process, Transport transport) {
-        this.process = process;
-        hook = process == null ? null : ShutdownHook.add("queztl-launch-end", process::destroy);
+    private RunnerConnection(
+            @Nullable CompletableFuture<Integer> status,
+            @Nullable Runnable terminate,
+            Transport transport) {
+        this.status = status;
+        hook = terminate == null ? null : ShutdownHook.add("queztl-launch-end", terminate);
         reader = Thread.ofPlatform().daemon().name("queztl-launch").start(() -> read(transport));
     }
 
@@ -60,6 +70,7 @@ public final class RunnerConnection implements AutoCloseable {
     /** Follows a pool worker that has accepted a request. */
     public static RunnerConnection toWorker(DescriptorSocket socket) {
         return new RunnerConnection(
+                null,
                 null,
                 events -> {
                     try (socket) {
@@ -85,7 +96,10 @@ public final class RunnerConnection implements AutoCloseable {
     /** Sends the request to a runner process that waits for one. */
     public static RunnerConnection toProcess(Home home, Process process, LaunchRequest request) {
         RunnerConnection connection =
-                new RunnerConnection(process, events -> readLines(process, events));
+                new RunnerConnection(
+                        process.onExit().thenApply(Process::exitValue),
+                        process::destroy,
+                        events -> readLines(process.getInputStream(), events));
         try (OutputStream in = process.getOutputStream()) {
             in.write(LaunchJson.write(request, home));
         } catch (IOException e) {
@@ -95,9 +109,28 @@ public final class RunnerConnection implements AutoCloseable {
         return connection;
     }
 
-    private static void readLines(Process process, BlockingQueue<Optional<LaunchEvent>> events)
+    /** Sends the request to a fork of the standby runner. */
+    public static RunnerConnection toFork(Home home, ForkedRunner runner, LaunchRequest request) {
+        Optional<ProcessHandle> process = ProcessHandle.of(runner.pid());
+        SocketChannel channel = runner.channel();
+        RunnerConnection connection =
+                new RunnerConnection(
+                        runner.status(),
+                        () -> process.ifPresent(ProcessHandle::destroy),
+                        events -> readLines(Channels.newInputStream(channel), events));
+        try {
+            Channels.newOutputStream(channel).write(LaunchJson.write(request, home));
+            channel.shutdownOutput();
+        } catch (IOException e) {
+            Log.debug(RunnerConnection.class, "the launch request", e); // as above
+        }
+        return connection;
+    }
+
+    private static void readLines(InputStream in, BlockingQueue<Optional<LaunchEvent>> events)
             throws IOException {
-        try (BufferedReader lines = process.inputReader(StandardCharsets.UTF_8)) {
+        try (BufferedReader lines =
+                new BufferedReader(new InputStreamReader(in, StandardCharsets.UTF_8))) {
             for (String line; (line = lines.readLine()) != null; ) {
                 if (!line.isEmpty()) {
                     events.add(Optional.of(decode(line.getBytes(StandardCharsets.UTF_8))));
@@ -137,11 +170,15 @@ public final class RunnerConnection implements AutoCloseable {
 
     /** Waits for a failed runner to exit; returns its status, or null if that is unknown. */
     public @Nullable Integer awaitExit() throws InterruptedException {
-        if (process == null) {
+        if (status == null) {
             reader.join(EXIT_TIMEOUT);
             return null;
         }
-        return process.waitFor(EXIT_TIMEOUT) ? process.exitValue() : null;
+        try {
+            return status.get(EXIT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+        } catch (ExecutionException | TimeoutException e) {
+            return null;
+        }
     }
 
     /** The error for a runner that has ended without an event, such as a JVM that cannot start. */

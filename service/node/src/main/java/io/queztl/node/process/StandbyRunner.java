@@ -14,12 +14,15 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A runner that is started before its VM is known. It saves a start or a migration the start of a
- * JVM and its warm-up. It exits when its input is closed, so it never outlives this process.
- * Thread-safe.
+ * JVM and its warm-up. One for a migration is taken, and one for starts forks. It exits when its
+ * input is closed, so it never outlives this process. Thread-safe.
  */
 public final class StandbyRunner implements AutoCloseable {
     /** An unused runner takes about 150 MB. */
     private static final Duration LIFE = Duration.ofMinutes(10);
+
+    /** A new one reads the host's settings again, and has another layout of its memory. */
+    private static final Duration RENEWAL = Duration.ofHours(1);
 
     /** A container with few CPUs on a large host may never see one as idle. */
     private static final Duration BUSY_LIMIT = Duration.ofMinutes(1);
@@ -34,6 +37,8 @@ public final class StandbyRunner implements AutoCloseable {
     private @Nullable Process process;
     private String program = "";
     private byte[] example = {};
+    private boolean exampleDue;
+    private long born;
     private long expires;
     private boolean awaitingIdleCpu;
     private boolean closed;
@@ -47,20 +52,17 @@ public final class StandbyRunner implements AutoCloseable {
     /** Starts a runner unless one is waiting, and keeps it for some minutes. */
     public synchronized void prepare() {
         expires = System.nanoTime() + LIFE.toNanos();
-        if (closed || process != null && process.isAlive()) {
-            return;
+        if (process != null
+                && (!process.isAlive() || System.nanoTime() - born > RENEWAL.toNanos())) {
+            end();
         }
         try {
-            program = FileIdentity.ofProgram();
-            Process started =
-                    QueztlProgram.standbyRunner(home, purpose)
-                            .directory(new File("/"))
-                            .redirectError(ProcessBuilder.Redirect.DISCARD)
-                            .start();
-            process = started;
-            Thread.startVirtualThread(() -> expire(started));
-            if (purpose == QueztlProgram.Standby.START) {
-                OutputStream in = started.getOutputStream();
+            if (process == null && !closed) {
+                start();
+            }
+            if (process instanceof Process running && exampleDue) {
+                exampleDue = false;
+                OutputStream in = running.getOutputStream();
                 in.write(example);
                 in.write('\n');
                 in.flush();
@@ -74,6 +76,23 @@ public final class StandbyRunner implements AutoCloseable {
                     "the next start or migration is slower; check the host's memory"
                             + " and process limits");
         }
+    }
+
+    private void start() throws IOException {
+        program = FileIdentity.ofProgram();
+        Process started =
+                QueztlProgram.standbyRunner(home, purpose)
+                        .directory(new File("/"))
+                        .redirectOutput(
+                                purpose == QueztlProgram.Standby.START
+                                        ? ProcessBuilder.Redirect.DISCARD
+                                        : ProcessBuilder.Redirect.PIPE)
+                        .redirectError(ProcessBuilder.Redirect.DISCARD)
+                        .start();
+        process = started;
+        born = System.nanoTime();
+        exampleDue = purpose == QueztlProgram.Standby.START;
+        Thread.startVirtualThread(() -> expire(started));
     }
 
     /**
@@ -114,6 +133,33 @@ public final class StandbyRunner implements AutoCloseable {
         }
         Process taken = release();
         return taken != null && taken.isAlive() ? taken : null;
+    }
+
+    /** Returns a fork of the waiting runner; null if there is none. */
+    public synchronized @Nullable ForkedRunner fork() {
+        if (process == null || !process.isAlive() || !isCurrent()) {
+            end();
+            return null;
+        }
+        Process standby = process;
+        try {
+            ForkedRunner runner = ForkedRunner.of(home, standby);
+            if (runner.pid() == standby.pid()) {
+                release();
+            } else {
+                // It has read all earlier commands, so one example fits into its pipe.
+                exampleDue = true;
+            }
+            return runner;
+        } catch (IOException e) {
+            Log.warn(
+                    StandbyRunner.class,
+                    "the standby runner has failed",
+                    e,
+                    "this start is slower; if that repeats, set QUEZTL_STANDBY=off");
+            end();
+            return null;
+        }
     }
 
     /** An upgrade replaces the jars from which the runner has yet to load classes. */

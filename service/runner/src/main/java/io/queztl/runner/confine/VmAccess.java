@@ -29,6 +29,7 @@ import io.queztl.base.process.QueztlProgram;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.linux.AccessRules;
 import io.queztl.linux.Log;
+import io.queztl.linux.OwnProcess;
 import io.queztl.runner.nodes.NodeProcess;
 import io.queztl.runner.start.BootCache;
 import io.queztl.runner.start.BuiltVm;
@@ -188,10 +189,7 @@ public final class VmAccess {
         sockets.allow(rules, name);
         if (context.lock() != null) {
             rules.allow(READ, sockets.path(), ".lease")
-                    .allow(
-                            CHANGE,
-                            sockets.path().resolve("anchors"),
-                            ProcessHandle.current().pid() + ".*");
+                    .allow(CHANGE, sockets.path().resolve("anchors"), OwnProcess.pid() + ".*");
         } else if (context.stdio().detached()) {
             Path log = TransientLogs.file(home, name);
             rules.allowName(READ | WRITE, log, "").allowName(READ | WRITE, log, ".marks");

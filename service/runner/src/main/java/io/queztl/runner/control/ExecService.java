@@ -17,10 +17,10 @@ import java.io.InterruptedIOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.security.SecureRandom;
 import java.util.Map;
 import java.util.OptionalInt;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.ThreadLocalRandom;
 
 /** The runner's side of {@code exec}: connects a program in the guest to a control connection. */
 public final class ExecService {
@@ -48,8 +48,7 @@ public final class ExecService {
             program = GuestUser.runAs(program, exec.user(), agent);
         }
         // Unique, but no secret: all clients of the socket are equally trusted.
-        String name =
-                exec.detached() ? null : Long.toHexString(ThreadLocalRandom.current().nextLong());
+        String name = exec.detached() ? null : Long.toHexString(new SecureRandom().nextLong());
         connection.answer(RecordJson.PLAIN.write(new Operation.ExecStarted(name)));
         try {
             if (exec.detached()) {

@@ -4,6 +4,7 @@ import io.queztl.api.control.ControlException;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.HealthCheck;
 import io.queztl.api.spec.ProcessSettings;
+import io.queztl.linux.OwnProcess;
 import io.queztl.linux.ProcessTree;
 import io.queztl.machine.time.Clock;
 import io.queztl.runner.agent.AgentSession;
@@ -179,7 +180,7 @@ public final class HealthProbes implements AutoCloseable {
 
         private static long cpuNanos() {
             try {
-                return ProcessTree.cpuNanos(ProcessHandle.current().pid());
+                return ProcessTree.cpuNanos(OwnProcess.pid());
             } catch (IOException e) {
                 return System.nanoTime(); // always busy
             }

@@ -4,6 +4,7 @@ import io.queztl.api.control.ControlException;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.StatisticsReport;
 import io.queztl.base.process.Privileges;
+import io.queztl.linux.OwnProcess;
 import io.queztl.machine.compute.ComputeService;
 import io.queztl.machine.node.Distribution;
 import io.queztl.machine.time.TrafficMeter;
@@ -47,7 +48,7 @@ final class VmReports {
             Operation.SizeState size = resources.size();
             return new Operation.Summary(
                     vm.name(),
-                    ProcessHandle.current().pid(),
+                    OwnProcess.pid(),
                     machine.ended() ? "ending" : paused ? "paused" : "running",
                     reason,
                     size.cpus(),

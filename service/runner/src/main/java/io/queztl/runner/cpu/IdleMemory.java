@@ -1,6 +1,7 @@
 package io.queztl.runner.cpu;
 
 import io.queztl.emulator.jvm.JavaHeap;
+import io.queztl.linux.OwnProcess;
 import io.queztl.linux.ProcessTree;
 import java.io.IOException;
 import java.time.Duration;
@@ -111,7 +112,7 @@ public final class IdleMemory {
      */
     private static Duration cpuTime() {
         try {
-            return Duration.ofNanos(ProcessTree.cpuNanos(ProcessHandle.current().pid()));
+            return Duration.ofNanos(ProcessTree.cpuNanos(OwnProcess.pid()));
         } catch (IOException e) {
             return Duration.ZERO;
         }

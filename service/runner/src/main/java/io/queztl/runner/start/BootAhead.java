@@ -30,6 +30,13 @@ public final class BootAhead {
                 && cache.isMissing();
     }
 
+    /** Whether a VM's guest is cached. */
+    public static boolean isCached(Home home, VmSpec spec) throws IOException {
+        return BootCache.of(home, spec, accelerator(home, spec).cpuKey()) instanceof BootCache cache
+                && cache.key() != null
+                && !cache.isMissing();
+    }
+
     /** Boots and caches the bare guest of an image's VM. The image need not exist. */
     public static void cacheBare(Home home, VmSpec spec) throws IOException, InterruptedException {
         StdioMode stdio = StdioMode.of(spec, HostIo.NONE, false);

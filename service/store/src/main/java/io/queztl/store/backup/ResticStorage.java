@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -29,7 +30,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.locks.LockSupport;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
@@ -305,7 +305,7 @@ final class ResticStorage implements Storage {
                         .formatted(
                                 backup,
                                 clock.instant().getEpochSecond(),
-                                ThreadLocalRandom.current().nextLong());
+                                new SecureRandom().nextLong());
         Files.writeString(draft(name), backup + "\n");
         publish(name, MARK);
         reading.add(name);

@@ -11,6 +11,7 @@ import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.QueztlProgram;
+import io.queztl.linux.OwnProcess;
 import io.queztl.linux.PrivateFolder;
 import io.queztl.linux.Reasons;
 import io.queztl.vmm.config.ShareConfig;
@@ -393,7 +394,7 @@ public final class Pool {
     }
 
     private Path own() {
-        return folder.resolve(String.valueOf(ProcessHandle.current().pid()));
+        return folder.resolve(String.valueOf(OwnProcess.pid()));
     }
 
     /** Registers this process as a worker; returns false if the pool is full or removed. */

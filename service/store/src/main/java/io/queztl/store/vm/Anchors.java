@@ -5,6 +5,7 @@ import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.json.FormatVersion;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.RecordJson;
+import io.queztl.linux.OwnProcess;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -54,7 +55,7 @@ public final class Anchors {
     /** Records this process as an anchor, or updates its record. */
     public void record(String vmId, String vmName, int connections, long deadlineMillis)
             throws IOException {
-        long pid = ProcessHandle.current().pid();
+        long pid = OwnProcess.pid();
         Entry entry = new Entry(vmId, vmName, pid, startOf(pid), connections, deadlineMillis);
         if (!Files.isDirectory(folder)) {
             // Not its parents: the node may have been removed.
@@ -68,7 +69,7 @@ public final class Anchors {
 
     /** Removes the record of this process. */
     public void withdraw() throws IOException {
-        Files.deleteIfExists(file(ProcessHandle.current().pid()));
+        Files.deleteIfExists(file(OwnProcess.pid()));
     }
 
     private Path file(long pid) {

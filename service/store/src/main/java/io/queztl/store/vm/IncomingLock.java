@@ -1,6 +1,7 @@
 package io.queztl.store.vm;
 
 import io.queztl.linux.Log;
+import io.queztl.linux.OwnProcess;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -37,7 +38,7 @@ public final class IncomingLock implements AutoCloseable {
             if (channel.tryLock(0, 1, false) == null) {
                 return null;
             }
-            String holder = migration + " " + ProcessHandle.current().pid();
+            String holder = migration + " " + OwnProcess.pid();
             ByteBuffer bytes = ByteBuffer.wrap(holder.getBytes(StandardCharsets.US_ASCII));
             channel.truncate(0);
             while (bytes.hasRemaining()) {

@@ -6,6 +6,7 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.FileTrees;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.Log;
+import io.queztl.linux.OwnProcess;
 import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -215,7 +216,7 @@ public final class VmLock implements AutoCloseable {
             if (IncomingLock.holder(vm) instanceof IncomingLock.Holder holder) {
                 holder.process().destroyForcibly();
             }
-            if (vm.run() instanceof VmRun run && run.pid() != ProcessHandle.current().pid()) {
+            if (vm.run() instanceof VmRun run && run.pid() != OwnProcess.pid()) {
                 ProcessHandle.of(run.pid())
                         .filter(process -> isOpenIn(process, vm))
                         .ifPresent(ProcessHandle::destroyForcibly);

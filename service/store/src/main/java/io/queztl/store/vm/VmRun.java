@@ -1,5 +1,6 @@
 package io.queztl.store.vm;
 
+import io.queztl.linux.OwnProcess;
 import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -62,7 +63,7 @@ public record VmRun(
         return new VmRun(
                 earlier == null ? 1 : earlier.number + 1,
                 earlier == null ? 0 : earlier.killed().failures,
-                ProcessHandle.current().pid(),
+                OwnProcess.pid(),
                 Instant.now(),
                 null,
                 null,
@@ -74,15 +75,7 @@ public record VmRun(
     /** Returns this run, continued by this process after a migration. */
     VmRun continued() {
         return new VmRun(
-                number,
-                failures,
-                ProcessHandle.current().pid(),
-                started,
-                null,
-                null,
-                null,
-                false,
-                oomKilled);
+                number, failures, OwnProcess.pid(), started, null, null, null, false, oomKilled);
     }
 
     /** Returns this run, ended now. */

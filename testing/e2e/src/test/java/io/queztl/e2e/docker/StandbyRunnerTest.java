@@ -5,40 +5,88 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.base.process.ProcessText;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.e2e.support.Queztl;
+import io.queztl.e2e.support.Tool;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
 
 /** The engine has a process ready for its next container. */
 class StandbyRunnerTest extends DockerFixture {
     private static final String OPTION = "-D" + QueztlProgram.STANDBY + "=START";
 
-    @Test
-    void nextContainer_runsInTheWaitingProcess_whoseSuccessorEndsWithTheDaemon() throws Exception {
-        // After a pull, this container already runs in a standby process.
-        List<ProcessHandle> earlier = daemon.children().toList();
-        done("run", "--rm", image, "sh", "-c", ":");
-        ProcessHandle first = awaitStandby(earlier);
-        await(
-                "the exit of the first runner",
-                () -> earlier.stream().noneMatch(StandbyRunnerTest::isStandby));
+    /** The guest of such a container is small, and the same on every host. */
+    private static final String SIZE = "--cpus=2 --memory=256m";
 
-        done("run", "-d", "--name=next", image, "sh", "-c", "echo out; echo err >&2; sleep 999");
-        assertThat(done("inspect", "-f", "{{.State.Pid}}", "next")).isEqualTo(first.pid() + "\n");
+    @Test
+    void containers_runInForksOfAWarmProcess_whichEndsWithTheDaemon() throws Exception {
+        // With so many CPUs a busy host looks idle, which the warm-up waits for.
+        daemon.destroyForcibly().onExit().join();
+        ProcessBuilder builder = own.builder("daemon").redirectErrorStream(true);
+        builder.environment().put("JAVA_TOOL_OPTIONS", "-XX:ActiveProcessorCount=32");
+        daemon = builder.start();
+        assertThat(
+                        daemon.inputReader()
+                                .lines()
+                                .filter(line -> line.contains("queztld"))
+                                .findFirst())
+                .isPresent();
+
+        run("--rm", ":");
+        ProcessHandle standby = awaitStandby(List.of());
+        String round = awaitWarmUp(standby, "");
+        awaitWarmUp(standby, round); // A round that fails is the last.
+
+        // This start interrupts the second round.
+        run("-d --name=next", "echo out; echo err >&2; sleep 999");
+        ProcessHandle next = runner("next");
+        assertThat(next).isNotEqualTo(standby);
+        assertThat(next.parent()).contains(daemon.toHandle());
         await("the log", () -> docker("", "logs", "next").err().equals("err\n"));
         assertThat(docker("", "logs", "next")).isEqualTo(new Queztl.Result(0, "out\n", "err\n"));
 
-        ProcessHandle second = awaitStandby(List.of(first));
-        second.destroyForcibly();
-        await("the exit of the killed process", () -> !isStandby(second));
-        assertThat(done("run", "--rm", image, "sh", "-c", "echo new")).isEqualTo("new\n");
+        run("-d --name=brief", "sleep 999");
+        ProcessHandle brief = runner("brief");
+        assertThat(List.of(next, brief, standby)).allMatch(StandbyRunnerTest::isStandby);
+        done("kill", "brief");
+        await("the reaping of a fork", () -> !brief.isAlive());
 
-        ProcessHandle third = awaitStandby(List.of(first));
+        standby.destroyForcibly();
+        await("the exit of the killed process", () -> !isStandby(standby));
+        assertThat(run("--rm", "echo new")).isEqualTo("new\n");
+
+        ProcessHandle successor = awaitStandby(List.of(next));
         daemon.destroyForcibly();
-        await("the exit of the unused process", () -> !isStandby(third));
+        await("the exit of the unused process", () -> !isStandby(successor));
         assertThat(own.done("exec", "next", "sh", "-c", "echo alive")).isEqualTo("alive\n");
+    }
+
+    private String run(String options, String script) throws Exception {
+        List<String> words = new ArrayList<>(List.of(("run " + SIZE + " " + options).split(" ")));
+        words.addAll(List.of(image, "sh", "-c", script));
+        return done(words.toArray(String[]::new));
+    }
+
+    private ProcessHandle runner(String container) throws Exception {
+        String pid = done("inspect", "-f", "{{.State.Pid}}", container).strip();
+        return ProcessHandle.of(Long.parseLong(pid)).orElseThrow();
+    }
+
+    /** Waits until the guest of another round has files in its volume, and returns that folder. */
+    private static String awaitWarmUp(ProcessHandle standby, String earlier) throws Exception {
+        String list = "readlink /proc/$0/fd/* | sed -n 's|/data/from.*||p' | head -n 1";
+        AtomicReference<String> found = new AtomicReference<>("");
+        await(
+                "a round of the warm-up",
+                () -> {
+                    String folder = Tool.run("sh", "-c", list, Long.toString(standby.pid()));
+                    found.set(folder);
+                    return !folder.isEmpty() && !folder.equals(earlier);
+                });
+        return found.get();
     }
 
     private static boolean isStandby(ProcessHandle process) {

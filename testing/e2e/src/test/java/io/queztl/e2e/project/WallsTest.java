@@ -189,6 +189,24 @@ class WallsTest {
         assertThat(readers).containsExactlyInAnyOrder("VmHost.java", "QueztlStrategy.java");
     }
 
+    /** A fork of the standby runner has the JDK's state of the original. */
+    @Test
+    void codeOfRunners_takesNoIdOrSeedFromTheJdksState() throws IOException {
+        Pattern inRunner = Pattern.compile("vm/.*|service/(base|api|store|guests|runner)/.*");
+        Pattern inherited =
+                Pattern.compile(
+                        "ProcessHandle\\.current|ThreadLocalRandom|Math\\.random"
+                                + "|new (Splittable)?Random\\(\\)");
+        List<String> found = new ArrayList<>();
+        for (Path source : sources()) {
+            if (inRunner.matcher(CHECKOUT.relativize(source).toString()).matches()
+                    && inherited.matcher(Files.readString(source)).find()) {
+                found.add(String.valueOf(source.getFileName()));
+            }
+        }
+        assertThat(found).containsExactly("OwnProcess.java");
+    }
+
     /** A rewording must not change what the code does: errors have codes and types. */
     @Test
     void messagesOfExceptions_decideNothing() throws IOException {

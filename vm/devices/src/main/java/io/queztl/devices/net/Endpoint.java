@@ -5,13 +5,13 @@ import io.queztl.devices.net.NetworkBackend.Receiver;
 import io.queztl.linux.PrivateFolder;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
@@ -170,7 +170,7 @@ public final class Endpoint implements AutoCloseable {
                 throw new IOException("the VM's address is not in " + network.subnet());
             }
             SwitchFolder folder = SwitchFolder.open(network.folder());
-            String name = "to-" + Integer.toHexString(ThreadLocalRandom.current().nextInt());
+            String name = "to-" + Integer.toHexString(new SecureRandom().nextInt());
             SwitchFolder.Port port = folder.join(PortMesh.MAX_PEERS, taken -> name);
             Endpoint endpoint = new Endpoint(network, self, Notice.Kind.UNREACHABLE, folder, port);
             endpoint.link(source.links());

@@ -1,5 +1,6 @@
 package io.queztl.devices.net;
 
+import io.queztl.linux.OwnProcess;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -49,7 +50,7 @@ public final class SwitchNetwork implements NetworkBackend {
     /** A process may have several ports. */
     private static String name(Predicate<String> taken) {
         for (int n = 0; ; n++) {
-            String name = ProcessHandle.current().pid() + "-" + n;
+            String name = OwnProcess.pid() + "-" + n;
             if (!taken.test(name)) {
                 return name;
             }

@@ -1,7 +1,7 @@
 package io.queztl.devices.share;
 
+import java.security.SecureRandom;
 import java.util.Arrays;
-import java.util.concurrent.ThreadLocalRandom;
 
 /**
  * The numbers by which a guest names files, each with its {@link PathTree} node and one more value
@@ -12,7 +12,7 @@ public final class NumberTable {
     private static final int FIRST = 64;
 
     /** Odd and unknown to the client, so that it cannot choose numbers that collide. */
-    private final int spread = ThreadLocalRandom.current().nextInt() | 1;
+    private final int spread = new SecureRandom().nextInt() | 1;
 
     private int[] numbers = new int[FIRST];
     private int[] nodes = emptied(FIRST); // -1 where a slot is free

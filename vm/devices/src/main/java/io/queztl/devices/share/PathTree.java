@@ -3,8 +3,8 @@ package io.queztl.devices.share;
 import static io.queztl.devices.share.Errno.*;
 
 import java.nio.charset.StandardCharsets;
+import java.security.SecureRandom;
 import java.util.Arrays;
-import java.util.concurrent.ThreadLocalRandom;
 
 /**
  * The paths that a guest knows. They are a tree, so that the rename of a directory is one change
@@ -31,7 +31,7 @@ public final class PathTree {
     private static final byte[] NO_NAME = {};
 
     /** A random seed, so that a guest cannot choose file names that all hash to one chain. */
-    private final int seed = ThreadLocalRandom.current().nextInt();
+    private final int seed = new SecureRandom().nextInt();
 
     private final long mostBytes;
     private int[] parent = new int[FIRST_ROWS];

@@ -72,10 +72,21 @@ public final class JvmCompilers {
     public static synchronized void applyLimit() {
         if (alone && !lifted) {
             HotSpot.limit(HotSpot.COUNTING);
-            if (Runtime.getRuntime().availableProcessors() <= FEW_CPUS) {
-                HotSpot.optimizeLater();
-            }
+            spareVcpus();
         }
+    }
+
+    /** Has C2 take less time on a host where that comes from the vCPUs. */
+    public static void spareVcpus() {
+        if (Runtime.getRuntime().availableProcessors() <= FEW_CPUS) {
+            HotSpot.optimizeLater();
+        }
+    }
+
+    /** Lets C2 work early, until {@link #spareVcpus}: nobody waits for the guest. */
+    public static void compileEagerly() {
+        all();
+        HotSpot.optimizeAsUsual();
     }
 
     /** Lets C2 work until the first VM is built. */

@@ -133,6 +133,13 @@ public final class HotSpot {
         set("Tier3DelayOn", 0);
     }
 
+    /** Undoes {@link #optimizeLater}. */
+    public static void optimizeAsUsual() {
+        set("Tier2InvokeNotifyFreqLog", 11);
+        set("Tier2BackedgeNotifyFreqLog", 14);
+        set("Tier3DelayOn", 5);
+    }
+
     private static void set(String flag, long value) {
         try {
             if (SET_FLAG != null) {

@@ -18,6 +18,7 @@ import io.queztl.linux.FilterRules;
 import io.queztl.linux.LinuxException;
 import io.queztl.linux.Memfd;
 import io.queztl.linux.NativeCode;
+import io.queztl.linux.OwnMappings;
 import io.queztl.linux.SystemCallListener;
 import java.lang.foreign.MemorySegment;
 import java.lang.ref.Reference;
@@ -125,8 +126,15 @@ record Zygote(int process, SystemCallListener listener) {
         return result;
     }
 
+    /** Linux cannot undo {@link #DONT_FORK} for the vDSO, which a later fork needs. */
+    private static void advise(CallWriter calls, OwnMappings.Range except, int advice) {
+        calls.call(MADVISE, 0, except.start(), advice);
+        calls.call(MADVISE, except.end(), ALL_ADDRESSES - except.end(), advice);
+    }
+
     /** Writes a C function of the arguments' address. The helper must not touch its stack. */
     private static void write(Assembler a, MemorySegment own) {
+        OwnMappings.Range vdso = OwnMappings.vdso();
         CallWriter calls = new CallWriter(a);
         int helper = a.label();
         int zygote = a.label();
@@ -139,12 +147,12 @@ record Zygote(int process, SystemCallListener listener) {
         calls.call(HostAbi.SIGPROCMASK, HostAbi.SIG_SETMASK, LOADED, LOADED, Long.BYTES);
         // The zygote needs only this code. Copying the JVM's page tables would take 50 ms, and
         // write-protect its heap. The call reports the holes in the range, but covers all of it.
-        calls.call(MADVISE, 0, ALL_ADDRESSES, DONT_FORK);
+        advise(calls, vdso, DONT_FORK);
         calls.call(MADVISE, own.address(), own.byteSize(), DO_FORK);
         calls.call(HostAbi.CLONE, AS_HELPER, 0, 0, 0, 0);
         calls.ifZero(RAX, helper);
         a.memory(STORE, 8, RAX, RBX, HELPER);
-        calls.call(MADVISE, 0, ALL_ADDRESSES, DO_FORK);
+        advise(calls, vdso, DO_FORK);
         a.memory(LEA, 8, RSI, RBX, OLD_SIGNALS);
         calls.call(HostAbi.SIGPROCMASK, HostAbi.SIG_SETMASK, LOADED, 0, Long.BYTES);
         a.int16(0xC35B); // pop rbx; ret

@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HexFormat;
@@ -132,6 +133,17 @@ class SandboxTest {
     }
 
     /** As when the vCPU's thread is preempted between its check of attention and its reply. */
+    /** The standby runner forks after it has used native mode. */
+    @Test
+    void start_leavesAllOfTheJvmsMemoryToLaterForks() throws Exception {
+        try (Guest _ = new Guest()) {
+            assertThat(Files.readAllLines(Path.of("/proc/self/smaps"), StandardCharsets.ISO_8859_1))
+                    .filteredOn(line -> line.startsWith("VmFlags:"))
+                    .isNotEmpty()
+                    .noneMatch(flags -> flags.contains(" dc"));
+        }
+    }
+
     @Test
     void timeSliceThatEndsInTheMapper_harmsNothing() throws Exception {
         try (Guest guest = new Guest()) {

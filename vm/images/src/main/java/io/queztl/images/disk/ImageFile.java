@@ -3,6 +3,7 @@ package io.queztl.images.disk;
 import io.queztl.linux.DataMap;
 import io.queztl.linux.HostFile;
 import io.queztl.linux.LinuxException;
+import io.queztl.linux.OwnProcess;
 import java.io.Closeable;
 import java.io.EOFException;
 import java.io.IOException;
@@ -424,7 +425,7 @@ final class ImageFile implements Closeable {
                                             + " system")
                                     .formatted(path),
                             "raise the limit with 'prlimit --fsize=unlimited --pid %d'"
-                                    .formatted(ProcessHandle.current().pid()));
+                                    .formatted(OwnProcess.pid()));
             default -> failed("written", e);
         };
     }
@@ -582,7 +583,7 @@ final class ImageFile implements Closeable {
         }
         try {
             Object links = Files.getAttribute(Path.of(host.procPath()), "unix:nlink");
-            String left = host.procPath().replace("self", "" + ProcessHandle.current().pid());
+            String left = host.procPath().replace("self", "" + OwnProcess.pid());
             return !Integer.valueOf(0).equals(links)
                     ? null
                     : ("the image %s was deleted or replaced while in use, and will be lost when"

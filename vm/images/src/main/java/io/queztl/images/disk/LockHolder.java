@@ -1,5 +1,6 @@
 package io.queztl.images.disk;
 
+import io.queztl.linux.OwnProcess;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -28,7 +29,7 @@ record LockHolder(String address, String host, String scope, long pid, long star
 
     /** Describes this process. */
     static LockHolder self(String address) throws IOException {
-        long pid = ProcessHandle.current().pid();
+        long pid = OwnProcess.pid();
         String host = read("sys/kernel/hostname").replaceAll("[^!-~]", "?");
         return new LockHolder(address, host.isEmpty() ? "?" : host, ownScope(), pid, startOf(pid));
     }

@@ -1,6 +1,7 @@
 package io.queztl.vmm.builder;
 
 import io.queztl.linux.LinuxException;
+import io.queztl.linux.OwnProcess;
 import io.queztl.linux.Priority;
 import io.queztl.linux.ProcessTree;
 import io.queztl.machine.cpu.VmCpus;
@@ -133,6 +134,6 @@ final class Limiter implements BooleanSupplier {
     }
 
     private static long used(VmCpus cpus) throws IOException {
-        return ProcessTree.withReapedChildren(ProcessHandle.current().pid()) + cpus.childCpuNanos();
+        return ProcessTree.withReapedChildren(OwnProcess.pid()) + cpus.childCpuNanos();
     }
 }

@@ -1,8 +1,8 @@
 package io.queztl.devices.virtio.fs;
 
 import io.queztl.devices.share.FileId;
+import java.security.SecureRandom;
 import java.util.Arrays;
-import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,7 +18,7 @@ final class Identities {
     private static final int ABSENT = -1;
 
     /** Odd and unknown to the guest. */
-    private final long spread = ThreadLocalRandom.current().nextLong() | 1;
+    private final long spread = new SecureRandom().nextLong() | 1;
 
     private long[] inodes = {};
     private int[] births = {};

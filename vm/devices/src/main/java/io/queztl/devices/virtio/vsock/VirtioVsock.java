@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.SelectionKey;
 import java.nio.file.Path;
+import java.security.SecureRandom;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -20,7 +21,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
-import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -631,8 +631,7 @@ public final class VirtioVsock extends VirtioDevice implements Snapshottable<Vir
                 holdsPackets = connectionsLost && host != null;
                 heldSeconds = 0;
                 // The guest may still have sockets with the ports that the saved device gave out.
-                nextHostPort =
-                        FIRST_HOST_PORT + ThreadLocalRandom.current().nextInt(FIRST_HOST_PORT);
+                nextHostPort = FIRST_HOST_PORT + new SecureRandom().nextInt(FIRST_HOST_PORT);
                 if (compute != null) {
                     restoreStreams(compute, state);
                 }
