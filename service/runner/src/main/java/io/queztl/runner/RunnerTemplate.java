@@ -32,6 +32,11 @@ final class RunnerTemplate {
     /** By then HotSpot has compiled what containers use most. */
     private static final Duration WARM_UP = Duration.ofSeconds(20);
 
+    /** A server that starts is idle now and then, but its user is waiting. */
+    private static final Duration START = Duration.ofSeconds(15);
+
+    private static final Duration POLL = Duration.ofMillis(10);
+
     /** A shorter round has only started its guest. */
     private static final Duration LEAST_ROUND = Duration.ofSeconds(1);
 
@@ -48,6 +53,9 @@ final class RunnerTemplate {
 
     /** Has the size of the user's containers; null while no warm-up is due. */
     private @Nullable VmSpec example;
+
+    /** The newest fork, and when its container counts as started. */
+    private long lastFork, lastForkStarted = System.nanoTime();
 
     private boolean hasRunGuest;
     private int starts;
@@ -109,6 +117,8 @@ final class RunnerTemplate {
             if (runner != 0) {
                 announce(runner, socket);
                 if (runner != OwnProcess.pid()) {
+                    lastFork = runner;
+                    lastForkStarted = System.nanoTime() + START.toNanos();
                     return false;
                 }
             }
@@ -152,6 +162,7 @@ final class RunnerTemplate {
                 && forks != null
                 && example instanceof VmSpec like
                 && warmedUp.compareTo(WARM_UP) < 0
+                && awaitLastFork()
                 && IdleCpu.awaitQuiet(BUSY_LIMIT, RunnerTemplate::hasCommand)) {
             long start = System.nanoTime();
             CpuContention contention = new CpuContention();
@@ -165,6 +176,17 @@ final class RunnerTemplate {
             }
             discardMachines();
         }
+    }
+
+    /** Waits until the newest container has started or ended; false if a command comes first. */
+    private boolean awaitLastFork() throws InterruptedException {
+        while (!hasCommand()) {
+            if (System.nanoTime() - lastForkStarted >= 0 || ProcessHandle.of(lastFork).isEmpty()) {
+                return true;
+            }
+            Thread.sleep(POLL);
+        }
+        return false;
     }
 
     /** On a large host, the few CPUs of a round slow nobody much. */

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2012
+# shellcheck shell=sh disable=SC2012,SC2038
 # What containers have the devices and the software CPU do, in brief (WarmUpContainer).
 # $0 is a number that chooses the first part, since a run may be stopped at any time.
 /bin/busybox --install -s /bin

@@ -132,7 +132,6 @@ class SandboxTest {
         }
     }
 
-    /** As when the vCPU's thread is preempted between its check of attention and its reply. */
     /** The standby runner forks after it has used native mode. */
     @Test
     void start_leavesAllOfTheJvmsMemoryToLaterForks() throws Exception {
@@ -144,6 +143,7 @@ class SandboxTest {
         }
     }
 
+    /** As when the vCPU's thread is preempted between its check of attention and its reply. */
     @Test
     void timeSliceThatEndsInTheMapper_harmsNothing() throws Exception {
         try (Guest guest = new Guest()) {
