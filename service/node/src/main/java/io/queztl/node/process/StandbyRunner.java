@@ -145,6 +145,7 @@ public final class StandbyRunner implements AutoCloseable {
         try {
             ForkedRunner runner = ForkedRunner.of(home, standby);
             if (runner.pid() == standby.pid()) {
+                Log.debugf(StandbyRunner.class, "the standby runner cannot fork, and runs the VM");
                 release();
             } else {
                 // It has read all earlier commands, so one example fits into its pipe.
