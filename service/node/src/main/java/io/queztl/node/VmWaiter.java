@@ -1,14 +1,13 @@
 package io.queztl.node;
 
 import io.queztl.api.VmExit;
+import io.queztl.base.process.Backoff;
 import io.queztl.store.vm.RunWatch;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmRun;
-import java.io.File;
 import java.nio.file.Files;
 import java.util.LinkedHashMap;
-import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.Objects;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -17,20 +16,16 @@ import org.jspecify.annotations.Nullable;
 final class VmWaiter {
     private static final int POLL_MILLIS = 20;
 
-    /** For so long the lock is tested more often: a poll is a large part of a short run. */
-    private static final int EAGER_SPAN_MILLIS = 1000;
+    /** A runner that is killed changes no file, so its lock is tested this often. */
+    private static final int LOCK_MILLIS = 100;
 
     /** The files of a running VM are read this often, and whenever its folder has changed. */
     private static final int REREAD_MILLIS = 1000;
 
-    private static final int EAGER_MILLIS = 4;
     private static final int MOST_REMEMBERED = 10_000;
 
     /** The last exits of the VMs that this node removed, by id, oldest first; guarded by this. */
     private final LinkedHashMap<String, VmExit> removed = new LinkedHashMap<>();
-
-    /** By the VM's id: counts down when the thread that polls for all waiters has news. */
-    private final Map<String, CountDownLatch> polling = new ConcurrentHashMap<>();
 
     static VmExit exit(@Nullable VmRun run) {
         return run == null
@@ -64,8 +59,9 @@ final class VmWaiter {
     VmExit awaitRun(StoredVm vm, long after) throws InterruptedException {
         VmExit seen = VmExit.UNKNOWN;
         RunWatch watch = new RunWatch(vm);
-        long begun = System.nanoTime();
+        Backoff ending = null;
         while (Files.exists(vm.folder())) {
+            CountDownLatch change = FolderChanges.next(vm.folder());
             VmRun run = vm.run();
             // After the run is read: one that has migrated looks killed.
             boolean running = watch.running();
@@ -78,12 +74,11 @@ final class VmWaiter {
                 if (!running) {
                     return seen;
                 }
-            }
-            if (running) {
-                boolean eager =
-                        TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begun)
-                                < EAGER_SPAN_MILLIS;
-                awaitChange(vm, eager ? EAGER_MILLIS : POLL_MILLIS);
+                // The runner releases its lock soon after it has recorded the end.
+                ending = Objects.requireNonNullElseGet(ending, () -> new Backoff(2));
+                ending.sleep();
+            } else if (running && change != null) {
+                awaitChange(vm, change);
             } else {
                 TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
             }
@@ -93,26 +88,12 @@ final class VmWaiter {
         return afterRemoval(vm, seen);
     }
 
-    private void awaitChange(StoredVm vm, int step) throws InterruptedException {
-        CountDownLatch own = new CountDownLatch(1);
-        if (polling.putIfAbsent(vm.id(), own) instanceof CountDownLatch other) {
-            boolean _ = other.await(REREAD_MILLIS, TimeUnit.MILLISECONDS);
-            return;
-        }
-        try {
-            // The caller has read the files a moment ago, and file times are coarse.
-            long since = System.currentTimeMillis() - 2 * POLL_MILLIS;
-            File folder = vm.folder().toFile();
-            int waited = 0;
-            do {
-                TimeUnit.MILLISECONDS.sleep(step);
-                waited += step;
-            } while (waited < REREAD_MILLIS
-                    && vm.running()
-                    && (waited < POLL_MILLIS || folder.lastModified() < since));
-        } finally {
-            polling.remove(vm.id());
-            own.countDown();
+    private static void awaitChange(StoredVm vm, CountDownLatch change)
+            throws InterruptedException {
+        for (int waited = 0; waited < REREAD_MILLIS; waited += LOCK_MILLIS) {
+            if (change.await(LOCK_MILLIS, TimeUnit.MILLISECONDS) || !vm.running()) {
+                return;
+            }
         }
     }
 
