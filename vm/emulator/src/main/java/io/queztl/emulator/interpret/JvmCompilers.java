@@ -78,6 +78,7 @@ public final class JvmCompilers {
 
     /** Has C2 take less time on a host where that comes from the vCPUs. */
     public static void spareVcpus() {
+        HotSpot.optimizeSooner(false);
         if (Runtime.getRuntime().availableProcessors() <= FEW_CPUS) {
             HotSpot.optimizeLater();
         }
@@ -87,6 +88,7 @@ public final class JvmCompilers {
     public static void compileEagerly() {
         all();
         HotSpot.optimizeAsUsual();
+        HotSpot.optimizeSooner(true);
     }
 
     /** Lets C2 work until the first VM is built. */

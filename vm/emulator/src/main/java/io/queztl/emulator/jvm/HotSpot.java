@@ -140,6 +140,18 @@ public final class HotSpot {
         set("Tier3DelayOn", 5);
     }
 
+    /**
+     * Has C2 take a method after an eighth of the usual calls, or again as usual. A warm-up is
+     * shorter than the jobs that it stands for.
+     */
+    public static void optimizeSooner(boolean sooner) {
+        int shift = sooner ? 3 : 0;
+        set("Tier3InvokeNotifyFreqLog", 10 - shift);
+        set("Tier4InvocationThreshold", 5000 >> shift);
+        set("Tier4MinInvocationThreshold", 600 >> shift);
+        set("Tier4CompileThreshold", 15_000 >> shift);
+    }
+
     private static void set(String flag, long value) {
         try {
             if (SET_FLAG != null) {
