@@ -96,7 +96,7 @@ public final class StandbyRunner implements AutoCloseable {
     }
 
     /**
-     * Returns at once, and calls {@link #prepare} when a CPU is idle, or after a minute.
+     * Calls {@link #prepare} when a CPU is idle, after a minute, or for a second request.
      *
      * @param request a launch request like the next one, for the runner to rehearse
      */
@@ -107,6 +107,8 @@ public final class StandbyRunner implements AutoCloseable {
         if (!awaitingIdleCpu) {
             awaitingIdleCpu = true;
             Thread.startVirtualThread(this::awaitIdleCpu);
+        } else if (process == null) {
+            prepare(); // Containers that follow each other leave no CPU idle.
         }
     }
 

@@ -24,16 +24,7 @@ class StandbyRunnerTest extends DockerFixture {
     @Test
     void containers_runInForksOfAWarmProcess_whichEndsWithTheDaemon() throws Exception {
         // With so many CPUs a busy host looks idle, which the warm-up waits for.
-        daemon.destroyForcibly().onExit().join();
-        ProcessBuilder builder = own.builder("daemon").redirectErrorStream(true);
-        builder.environment().put("JAVA_TOOL_OPTIONS", "-XX:ActiveProcessorCount=32");
-        daemon = builder.start();
-        assertThat(
-                        daemon.inputReader()
-                                .lines()
-                                .filter(line -> line.contains("queztld"))
-                                .findFirst())
-                .isPresent();
+        restartDaemon("-XX:ActiveProcessorCount=32");
 
         run("--rm", ":");
         ProcessHandle standby = awaitStandby(List.of());
@@ -62,6 +53,32 @@ class StandbyRunnerTest extends DockerFixture {
         daemon.destroyForcibly();
         await("the exit of the unused process", () -> !isStandby(successor));
         assertThat(own.done("exec", "next", "sh", "-c", "echo alive")).isEqualTo("alive\n");
+    }
+
+    @Test
+    void jvmThatCannotFork_standbyRunnerTakesTheContainerAndIsReplaced() throws Exception {
+        // With this source of random numbers, all forks would draw the same ones.
+        restartDaemon("-XX:ActiveProcessorCount=32 -Djava.security.egd=file:/dev/./urandom");
+        run("--rm", ":");
+        ProcessHandle standby = awaitStandby(List.of());
+
+        run("-d --name=taken", "sleep 999");
+        assertThat(runner("taken")).isEqualTo(standby);
+        assertThat(done("exec", "taken", "echo", "alive")).isEqualTo("alive\n");
+        awaitStandby(List.of(standby));
+    }
+
+    private void restartDaemon(String jvmOptions) throws Exception {
+        daemon.destroyForcibly().onExit().join();
+        ProcessBuilder builder = own.builder("daemon").redirectErrorStream(true);
+        builder.environment().put("JAVA_TOOL_OPTIONS", jvmOptions);
+        daemon = builder.start();
+        assertThat(
+                        daemon.inputReader()
+                                .lines()
+                                .filter(line -> line.contains("queztld"))
+                                .findFirst())
+                .isPresent();
     }
 
     private String run(String options, String script) throws Exception {
