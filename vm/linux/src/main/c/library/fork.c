@@ -8,6 +8,7 @@
 #include <asm/prctl.h>
 #include <dirent.h>
 #include <linux/futex.h>
+#include <poll.h>
 #include <sched.h>
 #include <sys/prctl.h>
 
@@ -131,6 +132,13 @@ static int is_copy(int number)
     return 0;
 }
 
+/* The JDK keeps a socket without a peer, which it puts in place of those that it closes. */
+static int has_ended(int socket)
+{
+    struct pollfd state = {socket, POLLRDHUP, 0};
+    return SYS(poll, &state, 1, 0) == 1 && (state.revents & POLLHUP) && (state.revents & POLLRDHUP);
+}
+
 /* The two processes would disturb each other in a pipe, a socket, or a file that they write. */
 static long copy_file(int number, int folder)
 {
@@ -138,7 +146,7 @@ static long copy_file(int number, int folder)
     char path[32];
     if (number <= STDERR_FILENO || number == shared_file || number == folder || is_copy(number)) return 0;
     SYS(fstat, number, &status);
-    if (S_ISCHR(status.st_mode)) return 0;
+    if (S_ISCHR(status.st_mode) || (S_ISSOCK(status.st_mode) && has_ended(number))) return 0;
     if (!S_ISREG(status.st_mode) || (SYS(fcntl, number, F_GETFL) & O_ACCMODE) != O_RDONLY) return -EBUSY;
     if (file_count == MAX_FILES) return -E2BIG;
     put_number(put_text(path, "/proc/self/fd/"), number);

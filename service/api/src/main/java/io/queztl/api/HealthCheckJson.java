@@ -88,11 +88,14 @@ public final class HealthCheckJson {
     }
 
     private static long number(Map<?, ?> members, String key) {
-        return switch (members.get(key)) {
-            case null -> 0;
-            case Long number when number >= 0 -> number;
-            default -> throw wrongType(key, "a whole number, 0 or more");
-        };
+        Object value = members.get(key);
+        if (value instanceof Long number && number >= 0) {
+            return number;
+        }
+        if (value != null) {
+            throw wrongType(key, "a whole number, 0 or more");
+        }
+        return 0;
     }
 
     private static CommandException wrongType(String key, String expected) {

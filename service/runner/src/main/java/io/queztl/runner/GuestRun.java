@@ -111,6 +111,8 @@ final class GuestRun {
     /** Null until the control socket is served. */
     private @Nullable RunningVm running;
 
+    private boolean stopsAtOnce;
+
     GuestRun(
             StartContext context,
             BuiltVm built,
@@ -148,6 +150,11 @@ final class GuestRun {
                                 context.home(),
                                 spec.devices(DisplayConfig.class).getFirst(),
                                 display);
+    }
+
+    /** Has {@link #awaitEnd} stop the VM before its first instruction. */
+    void stopAtOnce() {
+        stopsAtOnce = true;
     }
 
     /**
@@ -517,7 +524,10 @@ final class GuestRun {
             Privileges.drop();
         }
         Integer gdbPort = spec.inspection().gdb();
-        if (built.phase() == BuiltVm.Phase.PAUSED) {
+        if (stopsAtOnce) {
+            vm.startPaused();
+            vm.stop();
+        } else if (built.phase() == BuiltVm.Phase.PAUSED) {
             vm.resume();
         } else if (gdbPort == null) {
             vm.start();

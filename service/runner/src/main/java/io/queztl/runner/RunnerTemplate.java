@@ -4,6 +4,7 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.CpuContention;
 import io.queztl.base.process.IdleCpu;
+import io.queztl.emulator.jvm.JavaHeap;
 import io.queztl.linux.DescriptorSocket;
 import io.queztl.linux.Log;
 import io.queztl.linux.OwnProcess;
@@ -58,6 +59,7 @@ final class RunnerTemplate {
     private long lastFork, lastForkStarted = System.nanoTime();
 
     private boolean hasRunGuest;
+    private boolean heapUsed;
     private int starts;
     private int rounds;
     private Duration warmedUp = Duration.ZERO;
@@ -79,7 +81,7 @@ final class RunnerTemplate {
      *     socket; false if the daemon has exited
      */
     boolean serve() throws IOException, InterruptedException {
-        for (byte[] line; (line = nextLine()) != null; warmUp()) {
+        for (byte[] line; (line = nextLine()) != null; warmUp(), renewHeap()) {
             if (line.length == 0 || line[0] != '/') {
                 rehearse(line);
             } else if (connect(Path.of(new String(line, StandardCharsets.UTF_8)))) {
@@ -178,6 +180,14 @@ final class RunnerTemplate {
         }
     }
 
+    /** A fork would copy each used page of the young generation at its first write. */
+    private void renewHeap() {
+        if (heapUsed && IdleCpu.awaitQuiet(BUSY_LIMIT, RunnerTemplate::hasCommand)) {
+            heapUsed = false;
+            JavaHeap.renewYoung();
+        }
+    }
+
     /** Waits until the newest container has started or ended; false if a command comes first. */
     private boolean awaitLastFork() throws InterruptedException {
         while (!hasCommand()) {
@@ -198,7 +208,7 @@ final class RunnerTemplate {
      * Ends the threads that still wait for a closed VM, and collects it. That unmaps the vCPUs'
      * shared memory.
      */
-    private static void discardMachines() throws InterruptedException {
+    private void discardMachines() throws InterruptedException {
         Thread[] threads = new Thread[Thread.activeCount() * 2];
         int count = Thread.enumerate(threads);
         List<Thread> left =
@@ -211,5 +221,6 @@ final class RunnerTemplate {
             boolean _ = thread.join(Duration.ofNanos(end - System.nanoTime()));
         }
         System.gc();
+        heapUsed = true;
     }
 }

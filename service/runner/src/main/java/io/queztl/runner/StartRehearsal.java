@@ -13,9 +13,11 @@ import io.queztl.api.spec.HealthCheckSpec;
 import io.queztl.api.spec.ImageConfig;
 import io.queztl.api.spec.Restart;
 import io.queztl.api.spec.VmSpec;
+import io.queztl.api.spec.VmSpecBuilder;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
+import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.base.process.HostIo;
 import io.queztl.guests.oci.ImageStore;
@@ -26,20 +28,26 @@ import io.queztl.runner.boot.DeferredEntrypoint;
 import io.queztl.runner.boot.ImageGuest;
 import io.queztl.runner.start.BootAhead;
 import io.queztl.runner.start.EntrypointBoot;
-import io.queztl.runner.start.EntrypointCache;
 import io.queztl.store.pool.PoolKey;
 import io.queztl.store.vm.StoredDefinition;
+import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
 import io.queztl.store.vm.VmMetadata;
 import io.queztl.store.vm.VmStore;
 import io.queztl.vmm.builder.Outcome;
+import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.config.Membership;
+import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.ShareConfig;
 import io.queztl.vmm.config.VmConfig;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
@@ -50,6 +58,17 @@ import org.jspecify.annotations.Nullable;
  * linked that code. No program of an image runs, since this process keeps its privileges.
  */
 final class StartRehearsal {
+    /** Short, since it lengthens the paths of sockets. */
+    private static final String NAME = "r";
+
+    private static final RunListener DETACHED =
+            new RunListener() {
+                @Override
+                public boolean isDetached() {
+                    return true;
+                }
+            };
+
     private StartRehearsal() {}
 
     /** Returns the VM of a launch request; null if the line is none. */
@@ -114,30 +133,80 @@ final class StartRehearsal {
     }
 
     private static void run(Home home, VmDefinition vm, Path scratch, boolean restores)
-            throws IOException {
+            throws IOException, InterruptedException {
         LaunchJson.write(new LaunchEvent.Started(""));
 
-        Home own = new Home(Map.of("XDG_DATA_HOME", scratch.toString()));
-        VmStore store = VmStore.of(own);
+        VmStore store = VmStore.of(new Home(Map.of("XDG_DATA_HOME", scratch.toString())));
         VmMetadata metadata = new VmMetadata(Instant.now(), scratch, Restart.NO, false, Map.of());
-        try (VmLock lock = VmLock.take(store.get(store.create(metadata, "").id()))) {
-            lock.started("rehearsal", _ -> {});
+        StoredVm stored = store.get(store.create(metadata, "").id());
+        if (restores && vm.spec().guest() instanceof Guest.Image image) {
+            start(home, harmless(vm.spec(), image, scratch), stored);
+            return;
+        }
+        try (VmLock lock = VmLock.take(stored)) {
+            lock.started(NAME, _ -> {});
             PersistentRun.record(
                     new Ending(
                             new Outcome.PoweredOff(), true, OptionalInt.of(0), false, false, false),
                     lock,
                     true,
                     HostIo.NONE);
-            if (!restores) {
-                return;
-            }
-            List<DeviceConfig> devices = new ArrayList<>(vm.spec().devices());
-            devices.replaceAll(device ->
-                    device instanceof ShareConfig share
-                            ? new ShareConfig(scratch, share.tag(), false)
-                            : device);
-            EntrypointCache.rehearse(
-                    home, vm.spec().toBuilder().devices(devices).build(), lock.vm().folder());
+        }
+    }
+
+    /** Returns a similar VM that has no ports, and no files or volumes of the user. */
+    private static VmSpec harmless(VmSpec spec, Guest.Image image, Path scratch) {
+        VmSpecBuilder plain =
+                spec.toBuilder()
+                        .name(NAME)
+                        .guest(
+                                new Guest.Image(
+                                        image.image(),
+                                        Guest.Pull.NEVER,
+                                        null,
+                                        false,
+                                        image.command(),
+                                        image.changes(),
+                                        ContainerSetup.NONE,
+                                        "0".repeat(12),
+                                        false,
+                                        image.linux()));
+        List<DeviceConfig> shares = new ArrayList<>();
+        Map<String, String> mounts = new HashMap<>(spec.mounts());
+        spec.devices(DiskConfig.class).forEach(disk -> mounts.remove(disk.serial()));
+        for (ShareConfig share : spec.devices(ShareConfig.class)) {
+            shares.add(new ShareConfig(scratch, share.tag(), false));
+        }
+        plain.devices(shares).mounts(mounts);
+        if (!spec.devices(AgentConfig.class).isEmpty()) {
+            plain.agent();
+        }
+        if (!spec.devices(NetConfig.class).isEmpty()) {
+            plain.network(new Membership(Membership.DEFAULT, List.of(), null));
+        }
+        return plain.build();
+    }
+
+    /** The VM has a runtime folder of its own, so that no command and no other VM finds it. */
+    private static void start(Home home, VmSpec spec, StoredVm stored)
+            throws IOException, InterruptedException {
+        Path sockets = RuntimeFolder.of(home).path().resolve("." + NAME);
+        try {
+            FileTrees.deleteQuietly(sockets);
+            Files.createDirectory(sockets);
+            Map<String, String> environment = new HashMap<>(home.environment());
+            environment.put("XDG_RUNTIME_DIR", sockets.toString());
+            Home own = new Home(environment);
+            PersistentRun.run(
+                    stored,
+                    VmDefinition.of(spec),
+                    HostIo.NONE,
+                    DETACHED,
+                    (vm, io, listener, lock) ->
+                            new VmRunner(own, vm, io, listener).persistent(lock).dryRun());
+        } finally {
+            Log.recordIn(null);
+            FileTrees.deleteQuietly(sockets);
         }
     }
 }

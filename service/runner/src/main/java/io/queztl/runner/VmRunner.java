@@ -64,6 +64,7 @@ public final class VmRunner {
     private @Nullable IncomingMigration incoming;
     private @Nullable MemoryPromise standbyMemory;
     private boolean rehearsal;
+    private boolean dryRun;
     private @Nullable BooleanSupplier endsRehearsal;
 
     /**
@@ -123,6 +124,15 @@ public final class VmRunner {
         return rehearsal();
     }
 
+    /**
+     * Like {@link #rehearsal()}, but does all that a start does on the host, and then ends. No vCPU
+     * runs, and the guest must be in the {@link EntrypointCache}.
+     */
+    VmRunner dryRun() {
+        dryRun = true;
+        return rehearsal();
+    }
+
     private static void stopWhen(BooleanSupplier due, VirtualMachine vm) {
         while (!vm.ended()) {
             if (due.getAsBoolean()) {
@@ -170,7 +180,8 @@ public final class VmRunner {
         boolean resumed = incoming == null && spec.guest() instanceof Guest.Saved;
         // The socket is closed after the VM: a client that waits for it finds the disks closed.
         try (VolumeLocks volumes = VolumeLocks.acquire(spec, home, resumed);
-                ControlSocket socket = new ControlSocket(home, spec.name(), io.err(), !rehearsal);
+                ControlSocket socket =
+                        new ControlSocket(home, spec.name(), io.err(), !rehearsal || dryRun);
                 MemoryPromise memory = openPromise()) {
             memory.claim(spec.memoryBytes() / spec.members());
             DiskReports disks = new DiskReports(spec.devices(DiskConfig.class));
@@ -225,6 +236,9 @@ public final class VmRunner {
             }
             GuestRun guest =
                     new GuestRun(context, built, socket, memory, volumes, listener, incoming);
+            if (dryRun) {
+                guest.stopAtOnce();
+            }
             Ending ending = guest.awaitEnd(resolveHealthCheck(), !rehearsal);
             int status = exitStatus.applyAsInt(ending);
             guest.finish(ending, status);
@@ -259,6 +273,9 @@ public final class VmRunner {
         try (context) {
             if (incoming != null) {
                 return incoming.open(context);
+            }
+            if (dryRun) {
+                return EntrypointCache.restore(context);
             }
             for (VmSource source : sources) {
                 BuiltVm built = source.open(context);

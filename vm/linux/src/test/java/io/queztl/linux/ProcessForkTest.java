@@ -10,6 +10,9 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.ServerSocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -30,6 +33,11 @@ class ProcessForkTest {
         ProcessFork forks = new ProcessFork();
         DescriptorSocket socket = DescriptorSocket.listen(folder.resolve("socket"), 1);
         assertRefusesToShare(forks, socket, folder);
+        try (ServerSocketChannel listener = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
+            // The JDK keeps a socket of its own from now on, which forks may share.
+            listener.bind(UnixDomainSocketAddress.of(folder.resolve("other")));
+            assertThrows(IOException.class, () -> forks.fork(socket));
+        }
 
         SynchronousQueue<byte[]> relay = new SynchronousQueue<>();
         repeat(() -> relay.put(new byte[1 << 16]));

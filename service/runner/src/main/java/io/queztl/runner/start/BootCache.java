@@ -23,6 +23,7 @@ import io.queztl.store.pool.PoolKey;
 import io.queztl.store.snapshot.WarmStore;
 import io.queztl.vmm.builder.VirtualMachine;
 import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.ShareConfig;
 import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.config.VmException;
@@ -166,10 +167,7 @@ public final class BootCache {
         } else {
             // Only the kinds count: the guest probes the devices later.
             for (DeviceConfig device : devices.all()) {
-                kinds.add(
-                        device instanceof ShareConfig share
-                                ? share.protocol() + " " + share.tag()
-                                : device.getClass().getSimpleName());
+                kinds.add(kind(device));
             }
         }
         if (ProcessSettings.of(spec.guest()).privileged()) {
@@ -198,6 +196,17 @@ public final class BootCache {
                                 spec.cpuModel(),
                                 accelerator,
                                 spec.memoryBytes());
+    }
+
+    private String kind(DeviceConfig device) throws IOException {
+        if (device instanceof ShareConfig share) {
+            return share.protocol() + " " + share.tag();
+        }
+        if (image != null && device instanceof DiskConfig volume) {
+            long bytes = Files.size(Path.of(volume.location()));
+            return "%s %b %d".formatted(volume.serial(), volume.readOnly(), bytes);
+        }
+        return device.getClass().getSimpleName();
     }
 
     /**
@@ -327,10 +336,12 @@ public final class BootCache {
                 store.keep(
                         key,
                         folder -> {
-                            if (image == null && !(spec.guest() instanceof Guest.Distro)) {
-                                machine.keep(folder, early);
-                            } else {
+                            if (image != null) {
+                                machine.keepWithRootDisk(folder, early);
+                            } else if (spec.guest() instanceof Guest.Distro) {
                                 machine.keepWithDisks(folder, early);
+                            } else {
+                                machine.keep(folder, early);
                             }
                             written = true;
                         });

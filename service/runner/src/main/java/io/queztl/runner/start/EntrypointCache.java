@@ -1,5 +1,6 @@
 package io.queztl.runner.start;
 
+import io.queztl.api.spec.DiskVolumes;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.ImageOverrides;
 import io.queztl.api.spec.ImageReference;
@@ -9,20 +10,17 @@ import io.queztl.base.CommandException;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.ByteText;
-import io.queztl.base.process.HostIo;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.oci.RootDisk;
 import io.queztl.guests.stock.ShareScript;
 import io.queztl.linux.Log;
-import io.queztl.runner.boot.DeferredEntrypoint;
 import io.queztl.runner.boot.ImageGuest;
-import io.queztl.runner.console.StdioMode;
-import io.queztl.runner.cpu.AcceleratorPolicy;
 import io.queztl.runner.cpu.SelectedAccelerator;
 import io.queztl.store.pool.PoolKey;
 import io.queztl.store.snapshot.WarmStore;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
+import io.queztl.store.volume.EmptyDisk;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.NetConfig;
@@ -53,6 +51,23 @@ public final class EntrypointCache implements VmSource {
 
     @Override
     public @Nullable BuiltVm open(StartContext context) throws IOException, InterruptedException {
+        return open(context, true);
+    }
+
+    /**
+     * Returns the cached guest of a VM.
+     *
+     * @throws IOException if there is none
+     */
+    public static BuiltVm restore(StartContext context) throws IOException, InterruptedException {
+        if (open(context, false) instanceof BuiltVm built) {
+            return built;
+        }
+        throw new IOException("the guest is not cached at its entrypoint");
+    }
+
+    private static @Nullable BuiltVm open(StartContext context, boolean mayBoot)
+            throws IOException, InterruptedException {
         VmSpec spec = context.spec();
         if (!(spec.guest() instanceof Guest.Image image)) {
             return null;
@@ -75,7 +90,7 @@ public final class EntrypointCache implements VmSource {
         if (!isBesideCache(home, stored)) {
             return skip("the image and the cache are on different file systems");
         }
-        if (isFirstRunOfBuild(home, stored)) {
+        if (mayBoot && isFirstRunOfBuild(home, stored)) {
             return skip("this is the first run of a built image");
         }
         Path vmFolder = context.vmFolder();
@@ -91,45 +106,33 @@ public final class EntrypointCache implements VmSource {
                         context.progress(),
                         accelerator);
         BuiltVm restored = boot.restore(cache);
+        if (restored == null && !mayBoot) {
+            return null;
+        }
+        // A guest keeps in its memory what it has read in its search for partitions.
+        List<DiskConfig> disks = spec.devices(DiskConfig.class);
+        boolean volumesAreNew =
+                disks.stream().allMatch(disk -> EmptyDisk.isUnused(Path.of(disk.location())));
         BuiltVm built = restored != null ? restored : boot.boot(0, false);
         context.prepared(built.config());
         List<ShareConfig> shares = built.config().devices(ShareConfig.class);
         // The key does not tell that a kernel without virtio-fs has fallen back to 9P.
         boolean saves =
                 restored == null
+                        && volumesAreNew
                         && shares.stream()
                                 .allMatch(
                                         share -> share.protocol() == ShareConfig.Protocol.VIRTIOFS);
         return StandbySource.adopt(
-                built, context, ShareScript.lines(shares, spec.mounts()), saves ? cache : null);
-    }
-
-    /**
-     * Restores a VM's cached guest, if there is one, and closes it unstarted. The folder gets its
-     * disk.
-     */
-    public static void rehearse(Home home, VmSpec spec, Path folder) throws IOException {
-        if (!(spec.guest() instanceof Guest.Image image) || !isOrdinary(home, spec)) {
-            return;
-        }
-        HostIo io = HostIo.NONE;
-        new DeferredEntrypoint(image, spec, StdioMode.of(spec, io, true), null).program(home, "");
-        SelectedAccelerator accelerator =
-                SelectedAccelerator.of(
-                        home, spec, AcceleratorPolicy.History.NONE, io.err(), _ -> {});
-        VmSpec generic = generic(spec, image);
-
-        if (BootCache.atEntrypoint(home, generic, accelerator.cpuKey()) instanceof BootCache cache
-                && new EntrypointBoot(home, generic, io, folder, _ -> {}, accelerator)
-                                .restore(cache)
-                        instanceof BuiltVm built) {
-            built.vm().close();
-        }
+                built,
+                context,
+                ShareScript.lines(shares, disks, spec.mounts()),
+                saves ? cache : null);
     }
 
     /**
      * The VM without anything that the guest could tell from other runs. It sees only the tags of
-     * the shares.
+     * the shares, and the sizes of the disk volumes.
      */
     private static VmSpec generic(VmSpec spec, Guest.Image image) {
         VmSpec plain =
@@ -138,6 +141,7 @@ public final class EntrypointCache implements VmSource {
         if (spec.devices(NetConfig.class).isEmpty()) {
             generic.devices(List.of());
         }
+        spec.devices(DiskConfig.class).forEach(generic::device);
         List<ShareConfig> shares = spec.devices(ShareConfig.class);
         if (!shares.isEmpty()) {
             // The host shows shared files as the user's.
@@ -146,13 +150,14 @@ public final class EntrypointCache implements VmSource {
                     Guest.Image.of(image.image(), List.of("true"), user, image.linux())
                             .pulled(Guest.Pull.NEVER));
         }
-        return generic.build().sharing(shares, spec.mounts());
+        shares.forEach(generic::device);
+        return generic.mounts(spec.mounts()).build();
     }
 
-    /** Whether a pool could run the VM if it had an interface and no shares. */
+    /** Whether a pool could run the VM if it had an interface and no mounts. */
     private static boolean isOrdinary(Home home, VmSpec spec) {
         List<DeviceConfig> devices = new ArrayList<>(spec.devices());
-        devices.removeIf(ShareConfig.class::isInstance);
+        devices.removeIf(each -> each instanceof ShareConfig || each instanceof DiskConfig);
         VmSpecBuilder bare = spec.toBuilder().devices(devices).mounts(Map.of());
         if (spec.devices(NetConfig.class).isEmpty()) {
             bare.userNetwork();
@@ -184,15 +189,22 @@ public final class EntrypointCache implements VmSource {
 
     private static boolean canMountLater(VmSpec spec) {
         for (ShareConfig share : spec.devices(ShareConfig.class)) {
-            String path = spec.mounts().getOrDefault(share.tag(), "/mnt");
-            if (share.protocol() == ShareConfig.Protocol.NINEP
-                    || path.length() > LONGEST_PATH
+            if (share.protocol() == ShareConfig.Protocol.NINEP) {
+                return false;
+            }
+        }
+        for (String path : spec.mounts().values()) {
+            if (path.length() > LONGEST_PATH
                     || ByteText.hasBytes(path)
                     || USED_BY_BOOT.matcher(path).matches()) {
                 return false;
             }
         }
         return true;
+    }
+
+    private static boolean isLocalVolume(DiskConfig disk, Home home) {
+        return DiskVolumes.isVolume(disk) && DiskVolumes.localName(disk, home) != null;
     }
 
     private static @Nullable BuiltVm skip(String reason) {
@@ -207,12 +219,13 @@ public final class EntrypointCache implements VmSource {
         VmLock lock = context.lock();
         if (!context.stdio().piped()) {
             return "the command has a terminal";
-        } else if (!spec.devices(DiskConfig.class).isEmpty()) {
-            return "the VM has further disks";
+        } else if (!spec.devices(DiskConfig.class).stream()
+                .allMatch(disk -> isLocalVolume(disk, context.home()))) {
+            return "the VM has further disks that are no local volumes";
         } else if (!isOrdinary(context.home(), spec)) {
             return "the VM has options or devices that a cached guest lacks";
         } else if (!canMountLater(spec)) {
-            return "a share must be mounted during the boot";
+            return "a share or volume must be mounted during the boot";
         }
         return lock == null || hasPristineDisk(context.home(), lock.vm(), image)
                 ? null

@@ -7,6 +7,7 @@ import io.queztl.e2e.support.SharedCache;
 import io.queztl.e2e.support.SharedImage;
 import io.queztl.e2e.support.Tool;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -40,6 +41,34 @@ class FirstContainerTest extends OwnFoldersFixture {
         assertThat(bareGuests(cache))
                 .as("neither replaced nor joined by another")
                 .isEqualTo(booted);
+
+        assertDiskVolumesShareAGuest(host, image);
+    }
+
+    /** A device's node has the time at which the guest has found it. */
+    private void assertDiskVolumesShareAGuest(String host, String image) throws Exception {
+        String script = "stat -c %z /dev/vdb; ls /db; touch /db/$0";
+        List<List<String>> seen = new ArrayList<>();
+        for (String volume : List.of("one", "two", "one")) {
+            ProcessBuilder client =
+                    DockerFixture.client(
+                            host,
+                            folder,
+                            "run",
+                            "--rm",
+                            "--label=io.queztl.volumes=disk",
+                            "-v",
+                            volume + ":/db",
+                            image,
+                            "sh",
+                            "-c",
+                            script,
+                            "in-" + volume);
+            seen.add(Tool.run(client).lines().toList());
+        }
+        String probed = seen.getFirst().getFirst();
+        assertThat(seen)
+                .containsExactly(List.of(probed), List.of(probed), List.of(probed, "in-one"));
     }
 
     /** Returns the name and time of each cached guest that has seen no device. */

@@ -34,6 +34,12 @@ public final class JavaHeap {
         }
     }
 
+    /** Empties the young generation, and gives it pages that have never been used. */
+    public static void renewYoung() {
+        collectAndShrink();
+        System.gc(); // It grows to its usual size again.
+    }
+
     /** Sets a JVM option, and returns its previous value. */
     private static Object set(Object jvm, String type, String option, Object value)
             throws ReflectiveOperationException {

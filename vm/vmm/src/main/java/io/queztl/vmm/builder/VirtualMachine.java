@@ -422,23 +422,24 @@ public final class VirtualMachine implements AutoCloseable {
      * @param taken run once the saved state is fixed, while the files are being written
      */
     public void keep(Path folder, Runnable taken) throws IOException, InterruptedException {
-        saver.save(
-                () -> SavedMachine.write(folder, false),
-                List.of(),
-                SaveListener.NONE,
-                taken,
-                false);
+        keep(folder, List.of(), taken);
     }
 
     /** Like {@link #keep}, but includes the disks. */
     public void keepWithDisks(Path folder, Runnable taken)
             throws IOException, InterruptedException {
-        saver.save(
-                () -> SavedMachine.write(folder, false),
-                board.disks,
-                SaveListener.NONE,
-                taken,
-                false);
+        keep(folder, board.disks, taken);
+    }
+
+    /** Like {@link #keep}, but includes the first disk. */
+    public void keepWithRootDisk(Path folder, Runnable taken)
+            throws IOException, InterruptedException {
+        keep(folder, List.of(board.disks.getFirst()), taken);
+    }
+
+    private void keep(Path folder, List<DiskCopies.Source> disks, Runnable taken)
+            throws IOException, InterruptedException {
+        saver.save(() -> SavedMachine.write(folder, false), disks, SaveListener.NONE, taken, false);
     }
 
     /** Sets the listener of {@link #save}. */
