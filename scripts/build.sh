@@ -19,6 +19,9 @@ modules='--projects frontends/daemon,vm/hotspot --also-make'
 # The tests with Debian 13's kernel ignore the first property.
 tests='-Dmaven.test.skip=true -DskipTests'
 stale=
+threads=1C
+jvm='-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xms512m'
+limit=
 case ${1:-} in
     --if-needed)
         shift
@@ -35,6 +38,12 @@ case ${1:-} in
         tests='-DskipTests -Dqueztl.strict=true'
         # Maven does not compile a source again when only the compiler's options change.
         stale=--all
+        # All modules share one Error Prone and one NullAway (preload_checks), which have static state. Two
+        # compilations at once can loop forever, so the second core goes to C2 and the collector.
+        threads=1
+        jvm='-XX:+UseParallelGC -Xms1g'
+        # SIGQUIT makes the JVM print its threads.
+        limit='timeout --foreground --signal=QUIT --kill-after=5 1500'
         ;;
 esac
 
@@ -67,8 +76,8 @@ compile() {
     # shellcheck disable=SC2086
     {
         [ -z "$stale" ] || preload_checks 2>&1 9>&-
-        MAVEN_OPTS="${MAVEN_OPTS:--XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xms512m}" \
-            ./mvnw -B -ntp -Dstyle.color=never --threads 1C -Dqueztl.stale package $modules $tests "$@" 2>&1 9>&- ||
+        MAVEN_OPTS="${MAVEN_OPTS:-$jvm}" \
+            $limit ./mvnw -B -ntp -Dstyle.color=never --threads $threads -Dqueztl.stale package $modules $tests "$@" 2>&1 9>&- ||
             touch target/build.failed
     } | progress
     [ ! -e target/build.failed ] &&
@@ -98,6 +107,10 @@ else
     rm -f target/build.started
     echo " failed. From $PWD/target/build.log:" >&2
     errors=$(grep -E '^\[ERROR\]|^\[WARNING\] .*\.java:' target/build.log | head -n 8)
+    if grep -q '^Full thread dump' target/build.log; then
+        errors="Maven was stopped at its time limit, here:
+$(grep -A 30 -E '^"(mvn-builder|BuilderThread)' target/build.log)"
+    fi
     printf '%s\n' "${errors:-$(tail -n 20 target/build.log)}" >&2
     exit 125
 fi
