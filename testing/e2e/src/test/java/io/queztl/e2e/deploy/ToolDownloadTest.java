@@ -118,6 +118,18 @@ class ToolDownloadTest {
     }
 
     @Test
+    void maven_usesHome_onlyIfTheAccountHasNoHomeFolder() throws Exception {
+        write("options", "#!/bin/sh\necho \"[$MAVEN_OPTS]\"\n");
+        environment.put("QUEZTL_MVN", folder + "/options");
+        environment.put("MAVEN_OPTS", "-Xmx1g");
+        environment.put("HOME", folder.toString());
+        write("bin/getent", "#!/bin/sh\necho me:x:1:1::/nonexistent:/bin/sh\n");
+        assertThat(start("mvnw").ends(0)).endsWith("[-Duser.home=" + folder + " -Xmx1g]\n");
+        write("bin/getent", "#!/bin/sh\necho me:x:1:1::/:/bin/sh\n");
+        assertThat(start("mvnw").ends(0)).endsWith("[-Xmx1g]\n");
+    }
+
+    @Test
     void launcher_getsBothTools_andShowsWhyTheBuildFailed() throws Exception {
         assertThat(start("queztl", "run").ends(125))
                 .containsSubsequence("downloading JDK 999", "downloading Maven", "the reason");
