@@ -27,6 +27,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Runs seeds on a Queztl and a podman, both of its own. */
 final class Comparison implements AutoCloseable {
@@ -41,6 +42,7 @@ final class Comparison implements AutoCloseable {
     private final Path folder;
     private final Engine queztl;
     private final Engine podman;
+    private @Nullable StandbyKiller killer;
 
     /**
      * The result of one seed.
@@ -80,6 +82,7 @@ final class Comparison implements AutoCloseable {
         Random random = new Random(new SplittableRandom(seed).nextLong());
         Generator generator = new Generator(random, names);
         Result result = new Result(new ArrayList<>(), new TreeSet<>());
+        killer = seed % 3 == 0 ? new StandbyKiller(folder, new Random(seed)) : null;
         boolean agree = false;
         for (int i = 0; i < ROUNDS; i++) {
             if (!agree) {
@@ -135,6 +138,9 @@ final class Comparison implements AutoCloseable {
             throws Exception {
         List<Future<Observation>> own = steps.stream().map(step -> begin(step, queztl)).toList();
         List<Future<Observation>> other = steps.stream().map(step -> begin(step, podman)).toList();
+        if (killer != null && killer.maybeKill()) {
+            result.steps.add("during the next round, the standby runner is killed");
+        }
 
         boolean agree = true;
         for (int i = 0; i < steps.size(); i++) {
