@@ -56,12 +56,8 @@ train() {
     collect plain.aot
     collect daemon.aot
     env -i HOME="$work" "$path/runtime/bin/java" -XX:+UseSerialGC --enable-native-access=io.queztl.linux \
-        --module-path "$path/dist" -m io.queztl.runner/io.queztl.runner.cpu.PackagedTranslations
-    if [ -d "$path/translations" ]; then
-        echo "These files hold pages of Linux and BusyBox, and translations of them. See ../stock/SOURCES.txt." \
-            >"$path/translations/SOURCES.txt"
-        chmod -R a+rX "$path/translations"
-    fi
+        --module-path "$path/dist" -m io.queztl.runner/io.queztl.runner.cpu.PackagedTranslations "$path/translations"
+    [ ! -d "$path/translations" ] || chmod -R a+rX "$path/translations"
     echo "$path $(stat -c %Y "$path/dist/.checksum")" >"$path/queztl.aot.for"
 }
 

@@ -44,4 +44,46 @@
       </plugin>
     </plugins>
   </build>
+  <profiles>
+    <profile>
+      <!-- The translations have a jar of their own, because two training runs do not give the same bytes. -->
+      <id>release</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>translations</id>
+                <phase>prepare-package</phase>
+                <goals><goal>exec</goal></goals>
+                <configuration>
+                  <executable>${project.basedir}/../../scripts/train-stock.sh</executable>
+                  <arguments>
+                    <argument>${project.build.outputDirectory}/queztl-stock</argument><argument>${project.build.directory}/translations</argument>
+                  </arguments>
+                  <environmentVariables><JAVA_HOME>${java.home}</JAVA_HOME></environmentVariables>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId><artifactId>maven-jar-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>translations</id>
+                <goals><goal>jar</goal></goals>
+                <configuration>
+                  <classifier>translations</classifier>
+                  <classesDirectory>${project.build.directory}/translations</classesDirectory>
+                  <skipIfEmpty>true</skipIfEmpty>
+                  <archive><manifestEntries><Automatic-Module-Name>io.queztl.stock.translations</Automatic-Module-Name></manifestEntries></archive>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

@@ -16,8 +16,10 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Queue;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -47,6 +49,12 @@ final class RunnerTemplate {
     private static final Duration BUSY_LIMIT = Duration.ofMinutes(1);
 
     private static final Duration THREADS_LIMIT = Duration.ofSeconds(1);
+
+    /** The guests of further first containers are cached by their second. */
+    private static final int MAX_UNCACHED = 16;
+
+    /** The requests of first containers whose guests are still to be cached. */
+    private final Queue<byte[]> uncached = new ArrayDeque<>();
 
     private final Home home;
     private final boolean software;
@@ -81,7 +89,7 @@ final class RunnerTemplate {
      *     socket; false if the daemon has exited
      */
     boolean serve() throws IOException, InterruptedException {
-        for (byte[] line; (line = nextLine()) != null; warmUp(), renewHeap()) {
+        for (byte[] line; (line = nextLine()) != null; cacheGuests(), warmUp(), renewHeap()) {
             if (line.length == 0 || line[0] != '/') {
                 rehearse(line);
             } else if (connect(Path.of(new String(line, StandardCharsets.UTF_8)))) {
@@ -146,6 +154,30 @@ final class RunnerTemplate {
 
     private void rehearse(byte[] request) throws InterruptedException {
         example = StartRehearsal.spec(home, request);
+        if (software && example instanceof VmSpec spec && StartRehearsal.isGuestDue(home, spec)) {
+            if (uncached.size() < MAX_UNCACHED) {
+                uncached.add(request);
+            }
+        } else {
+            rehearseStart(request);
+        }
+    }
+
+    private void cacheGuests() throws InterruptedException {
+        while (uncached.peek() instanceof byte[] request
+                && awaitLastFork()
+                && IdleCpu.await(BUSY_LIMIT, RunnerTemplate::hasCommand)) {
+            if (StartRehearsal.spec(home, request) instanceof VmSpec spec) {
+                StartRehearsal.cacheGuest(home, spec, RunnerTemplate::hasCommand);
+            }
+            discardMachines();
+            if (!hasCommand()) {
+                rehearseStart(uncached.remove());
+            }
+        }
+    }
+
+    private void rehearseStart(byte[] request) throws InterruptedException {
         if (starts < STARTS && !hasCommand()) {
             starts++;
             hasRunGuest |= StartRehearsal.run(home, request, software);

@@ -51,6 +51,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -90,16 +91,14 @@ final class StartRehearsal {
     static boolean run(Home home, byte[] request, boolean restores) {
         try {
             VmDefinition vm = LaunchJson.readRequest(request, home).vm();
-            if (restores
-                    && vm.spec().guest() instanceof Guest.Image image
-                    && image.image().equals(PoolKey.EXPECTED_IMAGE)
-                    && BootAhead.isDue(home, vm.spec())) {
+            if (restores && isExpected(vm.spec()) && BootAhead.isDue(home, vm.spec())) {
                 BootAhead.cacheBare(home, vm.spec());
                 return true;
             }
             Path scratch = WorkFolder.make(CacheFolder.of(home).folder("runs"), "run-");
             try (DurableFiles.Draft _ = DurableFiles.draft(scratch)) {
                 run(home, vm, scratch, restores);
+                Log.debugf(StartRehearsal.class, "a start has been rehearsed");
             } finally {
                 FileTrees.deleteQuietly(scratch);
             }
@@ -109,6 +108,37 @@ final class StartRehearsal {
             Thread.currentThread().interrupt();
         }
         return false;
+    }
+
+    private static boolean isExpected(VmSpec spec) {
+        return spec.guest() instanceof Guest.Image image
+                && image.image().equals(PoolKey.EXPECTED_IMAGE);
+    }
+
+    /** Whether {@link #cacheGuest} has work for a VM. */
+    static boolean isGuestDue(Home home, VmSpec spec) {
+        try {
+            return !isExpected(spec) && BootAhead.isEntrypointDue(home, spec);
+        } catch (IOException | RuntimeException e) {
+            Log.debug(StartRehearsal.class, "the search for a cached guest", e);
+            return false;
+        }
+    }
+
+    /** Caches the guest that a first container has not, unless the time is {@code over} first. */
+    static void cacheGuest(Home home, VmSpec spec, BooleanSupplier over)
+            throws InterruptedException {
+        try {
+            Path scratch = WorkFolder.make(CacheFolder.of(home).folder("runs"), "run-");
+            try {
+                Guest.Image image = (Guest.Image) spec.guest();
+                BootAhead.cacheEntrypoint(home, harmless(spec, image, scratch), over);
+            } finally {
+                FileTrees.deleteQuietly(scratch);
+            }
+        } catch (IOException | RuntimeException e) {
+            Log.debug(StartRehearsal.class, "the caching of a container's guest", e);
+        }
     }
 
     /** Runs or loads the code of a container's start without one, for the AOT cache. */

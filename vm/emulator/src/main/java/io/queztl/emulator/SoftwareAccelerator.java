@@ -95,7 +95,7 @@ public final class SoftwareAccelerator implements Accelerator {
         if (warmingUp) {
             JvmCompilers.compileEagerly();
         } else {
-            JvmCompilers.spareVcpus();
+            JvmCompilers.endEagerness();
         }
     }
 

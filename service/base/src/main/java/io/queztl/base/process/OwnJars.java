@@ -76,6 +76,9 @@ record OwnJars(List<Path> runner, List<Path> daemon, @Nullable Path hotspot) {
                     "org.apache.sshd.server.SshServer",
                     "org.slf4j.Logger");
 
+    /** The one jar without a class. */
+    private static final String TRANSLATIONS = "queztl-stock/translations/SOURCES.txt";
+
     private static final String HOTSPOT = "jdk.test.whitebox.WhiteBox";
 
     /** Searches this program. */
@@ -89,10 +92,13 @@ record OwnJars(List<Path> runner, List<Path> daemon, @Nullable Path hotspot) {
 
     /** Searches a class loader. */
     static OwnJars find(ClassLoader loader) {
-        List<Path> runner = locations(loader, RUNNER);
+        List<Path> runner = new ArrayList<>(locations(loader, RUNNER));
+        if (holder(loader, TRANSLATIONS) instanceof Path jar && !runner.contains(jar)) {
+            runner.add(jar);
+        }
         List<Path> daemon = new ArrayList<>(locations(loader, DAEMON));
         daemon.removeAll(runner);
-        return new OwnJars(runner, List.copyOf(daemon), location(loader, HOTSPOT));
+        return new OwnJars(List.copyOf(runner), List.copyOf(daemon), location(loader, HOTSPOT));
     }
 
     private static URL[] modulePath() throws MalformedURLException {
@@ -121,7 +127,10 @@ record OwnJars(List<Path> runner, List<Path> daemon, @Nullable Path hotspot) {
 
     /** The jar or folder that holds a class; null if none does. */
     private static @Nullable Path location(ClassLoader loader, String className) {
-        String resource = className.replace('.', '/') + ".class";
+        return holder(loader, className.replace('.', '/') + ".class");
+    }
+
+    private static @Nullable Path holder(ClassLoader loader, String resource) {
         URL url = loader.getResource(resource);
         if (url == null) {
             return null;

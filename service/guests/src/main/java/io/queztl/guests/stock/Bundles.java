@@ -79,12 +79,12 @@ public final class Bundles {
     }
 
     /** Returns where the class path has a file of the artifact's bundle, or null. */
-    static @Nullable URL inArtifact(String file) {
+    public static @Nullable URL inArtifact(String file) {
         return Bundles.class.getClassLoader().getResource(IN_ARTIFACT + file);
     }
 
     /** Copies the folder that holds a file of {@link #inArtifact}. */
-    static void unpack(URL file, Path target) throws IOException {
+    public static void unpack(URL file, Path target) throws IOException {
         String url = file.toString();
         String folder = url.substring(0, url.lastIndexOf('/'));
         if (folder.startsWith("file:")) {

@@ -9,6 +9,8 @@ import java.io.File;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Queue;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -27,7 +29,7 @@ public final class StandbyRunner implements AutoCloseable {
     /** A container with few CPUs on a large host may never see one as idle. */
     private static final Duration BUSY_LIMIT = Duration.ofMinutes(1);
 
-    /** A longer example could fill the pipe, and so block its sender. */
+    /** More unread examples could fill the pipe, and so block their sender. */
     private static final int MAX_EXAMPLE_BYTES = 32 << 10;
 
     private final Home home;
@@ -37,7 +39,8 @@ public final class StandbyRunner implements AutoCloseable {
     private @Nullable Process process;
     private String program = "";
     private byte[] example = {};
-    private boolean exampleDue;
+    private final Queue<byte[]> unsent = new ArrayDeque<>();
+    private int room;
     private long born;
     private long expires;
     private boolean awaitingIdleCpu;
@@ -60,12 +63,8 @@ public final class StandbyRunner implements AutoCloseable {
             if (process == null && !closed) {
                 start();
             }
-            if (process instanceof Process running && exampleDue) {
-                exampleDue = false;
-                OutputStream in = running.getOutputStream();
-                in.write(example);
-                in.write('\n');
-                in.flush();
+            if (process instanceof Process running) {
+                sendExamples(running.getOutputStream());
             }
         } catch (IOException e) {
             // The next VM gets a runner of its own, whose start reports why that fails.
@@ -78,6 +77,15 @@ public final class StandbyRunner implements AutoCloseable {
         }
     }
 
+    private void sendExamples(OutputStream commands) throws IOException {
+        while (unsent.peek() instanceof byte[] request && request.length < room) {
+            room -= request.length + 1;
+            commands.write(unsent.remove());
+            commands.write('\n');
+            commands.flush();
+        }
+    }
+
     private void start() throws IOException {
         program = FileIdentity.ofProgram();
         Process started =
@@ -87,22 +95,33 @@ public final class StandbyRunner implements AutoCloseable {
                                 purpose == QueztlProgram.Standby.START
                                         ? ProcessBuilder.Redirect.DISCARD
                                         : ProcessBuilder.Redirect.PIPE)
-                        .redirectError(ProcessBuilder.Redirect.DISCARD)
+                        // A VM's runner replaces this stream with its own log.
+                        .redirectError(
+                                Log.isDebug()
+                                        ? ProcessBuilder.Redirect.INHERIT
+                                        : ProcessBuilder.Redirect.DISCARD)
                         .start();
         process = started;
         born = System.nanoTime();
-        exampleDue = purpose == QueztlProgram.Standby.START;
+        room = MAX_EXAMPLE_BYTES;
+        if (purpose == QueztlProgram.Standby.START && unsent.isEmpty()) {
+            unsent.add(example);
+        }
         Thread.startVirtualThread(() -> expire(started));
     }
 
     /**
      * Calls {@link #prepare} when a CPU is idle, after a minute, or for a second request.
      *
-     * @param request a launch request like the next one, for the runner to rehearse
+     * @param request of a VM that has started, for the runner to rehearse and to cache its guest
      */
     public synchronized void prepareWhenIdle(byte[] request) {
-        if (request.length <= MAX_EXAMPLE_BYTES) {
+        if (request.length < MAX_EXAMPLE_BYTES) {
             example = request;
+            unsent.add(request);
+            while (unsent.stream().mapToInt(each -> each.length + 1).sum() > MAX_EXAMPLE_BYTES) {
+                unsent.remove();
+            }
         }
         if (!awaitingIdleCpu) {
             awaitingIdleCpu = true;
@@ -116,6 +135,7 @@ public final class StandbyRunner implements AutoCloseable {
     public synchronized void prepareFirst(byte[] request) {
         if (example.length == 0) {
             example = request;
+            unsent.add(request);
             prepare();
         }
     }
@@ -150,8 +170,7 @@ public final class StandbyRunner implements AutoCloseable {
                 Log.debugf(StandbyRunner.class, "the standby runner cannot fork, and runs the VM");
                 release();
             } else {
-                // It has read all earlier commands, so one example fits into its pipe.
-                exampleDue = true;
+                room = MAX_EXAMPLE_BYTES; // It has read all earlier commands.
             }
             return runner;
         } catch (IOException e) {

@@ -93,7 +93,7 @@ public final class TranslationCache implements AutoCloseable {
     }
 
     /** Like {@link #load}, which may follow, but nothing is added to the cache. */
-    public void loadReadOnly() {
+    public void loadReadOnly() throws InterruptedException {
         if (code == null) {
             return;
         }
@@ -105,9 +105,14 @@ public final class TranslationCache implements AutoCloseable {
         }
     }
 
-    private static void open(TranslatedCode code, @Nullable Path folder, String key)
-            throws IOException {
-        if (TranslationWriter.packaged() instanceof PackagedCode packaged) {
+    private void open(TranslatedCode code, @Nullable Path folder, String key)
+            throws IOException, InterruptedException {
+        try {
+            BundledTranslations.unpack(store);
+        } catch (IOException e) {
+            Log.debug(TranslationCache.class, "the unpacking of queztl-stock's translations", e);
+        }
+        if (BundledTranslations.find(store) instanceof PackagedCode packaged) {
             code.open(packaged);
         }
         if (folder != null) {

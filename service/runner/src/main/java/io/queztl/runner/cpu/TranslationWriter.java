@@ -1,12 +1,9 @@
 package io.queztl.runner.cpu;
 
-import io.queztl.base.QueztlVersion;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.FileIdentity;
 import io.queztl.base.files.Home;
-import io.queztl.emulator.PackagedCode;
 import io.queztl.emulator.UntranslatedCode;
-import io.queztl.guests.stock.Bundles;
 import io.queztl.store.snapshot.WarmStore;
 import java.io.IOException;
 import java.io.InputStream;
@@ -16,7 +13,6 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
-import org.jspecify.annotations.Nullable;
 
 /** Adds to the archive of the {@link TranslationCache}, which a confined process cannot do. */
 public final class TranslationWriter {
@@ -30,13 +26,6 @@ public final class TranslationWriter {
     /** Returns the key of the archive for some code. */
     static String key(UntranslatedCode code) throws IOException {
         return "translations\n" + FileIdentity.ofProgram() + code.describe();
-    }
-
-    /** Returns the archive that this installation has brought; null if it is no package. */
-    static @Nullable PackagedCode packaged() {
-        return Bundles.ofPackage() instanceof Path stock
-                ? new PackagedCode(stock.resolveSibling("translations"), QueztlVersion.TEXT)
-                : null;
     }
 
     /** Translates the pages that a confined runner has sent. */
@@ -70,7 +59,7 @@ public final class TranslationWriter {
                     && !code.write(
                             folder,
                             key,
-                            packaged(),
+                            BundledTranslations.find(store),
                             () -> goOn.getAsBoolean() && Files.exists(folder))) {
                 store.discard(key); // the programs that are still in use fill the next one
             }

@@ -47,6 +47,9 @@ import org.jspecify.annotations.Nullable;
  * run.
  */
 public final class BootCache {
+    /** Ends the key of the note that {@link #defer} leaves. */
+    private static final String DEFERRED = "has run once\n";
+
     private final Home home;
     private final VmSpec spec;
     private final String accelerator;
@@ -259,6 +262,24 @@ public final class BootCache {
     /** Whether the guest's files are fetched, and the entry has yet to be written. */
     boolean isMissing() throws IOException {
         return key() instanceof String key && store.find(key) == null;
+    }
+
+    /** Whether a run has needed this entry, and has left its writing for later. */
+    boolean isDeferred() throws IOException {
+        return key() instanceof String key && store.find(key + DEFERRED) != null;
+    }
+
+    /** Leaves the writing of this entry for later, unless an earlier run has; false then. */
+    boolean defer() {
+        try {
+            if (key() instanceof String key && store.find(key + DEFERRED) == null) {
+                store.note(key + DEFERRED);
+                return true;
+            }
+        } catch (IOException e) {
+            Log.debug(BootCache.class, "the note of a guest's first run", e);
+        }
+        return false;
     }
 
     /** Looks up the entry and starts to verify it in the background; null if there is none. */

@@ -27,6 +27,7 @@ import java.io.OutputStream;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -79,7 +80,7 @@ public final class EntrypointBoot {
                     SelectedAccelerator.of(home, spec, history, streams.err(), _ -> {});
             try {
                 return new EntrypointBoot(home, spec, streams, folder, line -> {}, accelerator)
-                        .boot(warmUps, true);
+                        .boot(warmUps, true, () -> false);
             } catch (KvmTrial.Failure e) {
                 history = e.report(streams.err());
                 RootDisk.leaveUnnamed(folder);
@@ -91,19 +92,22 @@ public final class EntrypointBoot {
      * Runs the guest, from the boot cache if possible, and pauses it at its entrypoint.
      *
      * @param mounts whether it mounts its shares before that
+     * @param over whether to stop the guest, which fails the boot
      */
-    BuiltVm boot(int warmUps, boolean mounts) throws IOException, InterruptedException {
+    BuiltVm boot(int warmUps, boolean mounts, BooleanSupplier over)
+            throws IOException, InterruptedException {
         try (VmFactory factory = newFactory()) {
             BootCache cache = factory.bootCache();
             VmConfig config = factory.files().configUpToEntrypoint(mounts);
             BuiltVm restored = cache == null ? null : factory.restore(config, cache);
             BuiltVm built = restored != null ? restored : factory.boot(config, cache);
-            runToEntrypoint(built, warmUps);
+            runToEntrypoint(built, warmUps, over);
             return built.in(BuiltVm.Phase.PAUSED, null);
         }
     }
 
-    private void runToEntrypoint(BuiltVm built, int warmUps) throws InterruptedException {
+    private void runToEntrypoint(BuiltVm built, int warmUps, BooleanSupplier over)
+            throws InterruptedException {
         VirtualMachine vm = built.vm();
         GuestAgent agent = Objects.requireNonNull(built.agent());
         PrebootedGuest guest = Objects.requireNonNull(PrebootedGuest.of(built, spec, stdio, true));
@@ -124,6 +128,9 @@ public final class EntrypointBoot {
         guest.start();
         Backoff backoff = new Backoff(POLL_MILLIS);
         while (!agent.isReady()) {
+            if (over.getAsBoolean()) {
+                vm.stop();
+            }
             if (vm.ended()) {
                 KvmTrial.Failure failure = KvmTrial.failure(built);
                 vm.close();

@@ -10,6 +10,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.ByteText;
+import io.queztl.base.process.QueztlProgram;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.oci.RootDisk;
 import io.queztl.guests.stock.ShareScript;
@@ -17,7 +18,6 @@ import io.queztl.linux.Log;
 import io.queztl.runner.boot.ImageGuest;
 import io.queztl.runner.cpu.SelectedAccelerator;
 import io.queztl.store.pool.PoolKey;
-import io.queztl.store.snapshot.WarmStore;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
 import io.queztl.store.volume.EmptyDisk;
@@ -25,6 +25,7 @@ import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.ShareConfig;
+import io.queztl.vmm.config.VmConfig;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -36,7 +37,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Starts an image's guest at its entrypoint, for commands that have pipes. The first run boots the
- * guest up to there and caches it, with what it has written to its disk; later runs restore it.
+ * guest up to there and caches it, with what it has written to its disk; later runs restore it. A
+ * first container leaves that to the standby runner ({@link BootAhead}), or else to the second.
  */
 public final class EntrypointCache implements VmSource {
     /**
@@ -90,9 +92,6 @@ public final class EntrypointCache implements VmSource {
         if (!isBesideCache(home, stored)) {
             return skip("the image and the cache are on different file systems");
         }
-        if (mayBoot && isFirstRunOfBuild(home, stored)) {
-            return skip("this is the first run of a built image");
-        }
         Path vmFolder = context.vmFolder();
         if (vmFolder != null) {
             RootDisk.leaveUnnamed(vmFolder);
@@ -109,20 +108,18 @@ public final class EntrypointCache implements VmSource {
         if (restored == null && !mayBoot) {
             return null;
         }
-        // A guest keeps in its memory what it has read in its search for partitions.
         List<DiskConfig> disks = spec.devices(DiskConfig.class);
+        boolean standbyCaches = isStandbyFork() && !accelerator.isKvm() && disks.isEmpty();
+        if (restored == null && (standbyCaches || isBuilt(stored)) && cache.defer()) {
+            return skip("this is the first run, and the guest is cached later");
+        }
+        // A guest keeps in its memory what it has read in its search for partitions.
         boolean volumesAreNew =
                 disks.stream().allMatch(disk -> EmptyDisk.isUnused(Path.of(disk.location())));
-        BuiltVm built = restored != null ? restored : boot.boot(0, false);
+        BuiltVm built = restored != null ? restored : boot.boot(0, false, () -> false);
         context.prepared(built.config());
         List<ShareConfig> shares = built.config().devices(ShareConfig.class);
-        // The key does not tell that a kernel without virtio-fs has fallen back to 9P.
-        boolean saves =
-                restored == null
-                        && volumesAreNew
-                        && shares.stream()
-                                .allMatch(
-                                        share -> share.protocol() == ShareConfig.Protocol.VIRTIOFS);
+        boolean saves = restored == null && volumesAreNew && hasNoNineP(built.config());
         return StandbySource.adopt(
                 built,
                 context,
@@ -130,11 +127,17 @@ public final class EntrypointCache implements VmSource {
                 saves ? cache : null);
     }
 
+    /** The key does not tell that a kernel without virtio-fs has fallen back to 9P. */
+    static boolean hasNoNineP(VmConfig config) {
+        return config.devices(ShareConfig.class).stream()
+                .allMatch(share -> share.protocol() == ShareConfig.Protocol.VIRTIOFS);
+    }
+
     /**
      * The VM without anything that the guest could tell from other runs. It sees only the tags of
      * the shares, and the sizes of the disk volumes.
      */
-    private static VmSpec generic(VmSpec spec, Guest.Image image) {
+    static VmSpec generic(VmSpec spec, Guest.Image image) {
         VmSpec plain =
                 PoolKey.vm(image.image(), spec.cpus(), spec.memoryBytes(), List.of(), Map.of());
         VmSpecBuilder generic = plain.toBuilder().maximum(spec.maximum());
@@ -172,19 +175,12 @@ public final class EntrypointCache implements VmSource {
     }
 
     /** Many built images run only once, so their guests are cached from the second run on. */
-    private static boolean isFirstRunOfBuild(Home home, ImageStore.Image stored)
-            throws InterruptedException {
-        WarmStore store = new WarmStore(CacheFolder.of(home));
-        String hasRun = WarmStore.needing(stored.disk());
-        if (!stored.diskConfig().overlay() || store.find(hasRun) != null) {
-            return false;
-        }
-        try {
-            store.keep(hasRun, Files::createDirectory);
-        } catch (IOException e) {
-            Log.debug(EntrypointCache.class, "the note of an image's first run", e);
-        }
-        return true;
+    static boolean isBuilt(ImageStore.Image stored) {
+        return stored.diskConfig().overlay();
+    }
+
+    private static boolean isStandbyFork() {
+        return QueztlProgram.Standby.START.name().equals(System.getProperty(QueztlProgram.STANDBY));
     }
 
     private static boolean canMountLater(VmSpec spec) {

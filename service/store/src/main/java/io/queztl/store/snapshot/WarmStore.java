@@ -130,6 +130,13 @@ public final class WarmStore {
         shrink(MOST_BYTES);
     }
 
+    /** Adds an entry without a machine, for {@link #find}. A crash of the host may lose it. */
+    public void note(String text) throws IOException {
+        Path entry = root().resolve(name(text));
+        Files.createDirectories(entry.resolve(MACHINE));
+        Files.writeString(entry.resolve(TEXT), text);
+    }
+
     /**
      * Keeps a confined runner from adding an entry later, when its guest may have taken it over.
      */

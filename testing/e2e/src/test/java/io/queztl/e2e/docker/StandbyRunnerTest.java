@@ -6,6 +6,9 @@ import io.queztl.base.process.ProcessText;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -13,6 +16,7 @@ import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** The engine has a process ready for its next container. */
 class StandbyRunnerTest extends DockerFixture {
@@ -20,6 +24,8 @@ class StandbyRunnerTest extends DockerFixture {
 
     /** The guest of such a container is small, and the same on every host. */
     private static final String SIZE = "--cpus=2 --memory=256m";
+
+    @TempDir Path logs = Path.of("");
 
     @Test
     void containers_runInForksOfAWarmProcess_whichEndsWithTheDaemon() throws Exception {
@@ -30,6 +36,7 @@ class StandbyRunnerTest extends DockerFixture {
         ProcessHandle standby = awaitStandby(List.of());
         String round = awaitWarmUp(standby, "");
         awaitWarmUp(standby, round); // A round that fails is the last.
+        assertThat(log()).contains("a start has been rehearsed");
 
         // This start interrupts the second round.
         run("-d --name=next", "echo out; echo err >&2; sleep 999");
@@ -44,6 +51,8 @@ class StandbyRunnerTest extends DockerFixture {
         assertThat(List.of(next, brief, standby)).allMatch(StandbyRunnerTest::isStandby);
         done("kill", "brief");
         await("the reaping of a fork", () -> !brief.isAlive());
+
+        assertGuestsAreCachedAfterTheirFirstContainers();
 
         standby.destroyForcibly();
         await("the exit of the killed process", () -> !isStandby(standby));
@@ -64,21 +73,52 @@ class StandbyRunnerTest extends DockerFixture {
 
         run("-d --name=taken", "sleep 999");
         assertThat(runner("taken")).isEqualTo(standby);
+        assertThat(log()).contains("the preparation of forks: ");
         assertThat(done("exec", "taken", "echo", "alive")).isEqualTo("alive\n");
         awaitStandby(List.of(standby));
+    }
+
+    /** Each number of mounts has a guest of its own, and no other test has these. */
+    private void assertGuestsAreCachedAfterTheirFirstContainers() throws Exception {
+        Callable<Long> cached =
+                () -> log().lines().filter(line -> line.endsWith("entrypoint: true")).count();
+        long before = cached.call();
+        for (int mounts : List.of(5, 6)) {
+            assertThat(runnerLog("first" + mounts, mounts)).contains("the guest is cached later");
+        }
+        await("two cached guests", () -> cached.call() == before + 2);
+        for (int mounts : List.of(5, 6)) {
+            assertThat(runnerLog("second" + mounts, mounts))
+                    .contains("comes from EntrypointCache")
+                    .doesNotContain("no entry for");
+        }
+    }
+
+    /** Runs a container that reads binds of its own. */
+    private String runnerLog(String name, int mounts) throws Exception {
+        StringBuilder options = new StringBuilder("--name=" + name);
+        for (int i = 0; i < mounts; i++) {
+            Path bound = Files.createDirectory(logs.resolve(name + "-" + i));
+            Files.writeString(bound.resolve("name"), name);
+            options.append(" -v %s:/in/%d".formatted(bound, i));
+        }
+        assertThat(run(options.toString(), "cat /in/*/name")).isEqualTo(name.repeat(mounts));
+        String id = done("inspect", "-f", "{{.Id}}", name).strip();
+        String data = own.builder().environment().get("XDG_DATA_HOME");
+        return Files.readString(Path.of(data, "queztl/vms", id, "log"));
     }
 
     private void restartDaemon(String jvmOptions) throws Exception {
         daemon.destroyForcibly().onExit().join();
         ProcessBuilder builder = own.builder("daemon").redirectErrorStream(true);
         builder.environment().put("JAVA_TOOL_OPTIONS", jvmOptions);
-        daemon = builder.start();
-        assertThat(
-                        daemon.inputReader()
-                                .lines()
-                                .filter(line -> line.contains("queztld"))
-                                .findFirst())
-                .isPresent();
+        builder.environment().put("QUEZTL_DEBUG", "1");
+        daemon = builder.redirectOutput(logs.resolve("daemon").toFile()).start();
+        await("the daemon's start", () -> log().contains("queztld"));
+    }
+
+    private String log() throws IOException {
+        return Files.readString(logs.resolve("daemon"));
     }
 
     private String run(String options, String script) throws Exception {

@@ -5,9 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.json.Json;
 import io.queztl.base.json.JsonObject;
+import io.queztl.cli.Main;
 import io.queztl.e2e.docker.ComposeFixture;
 import io.queztl.e2e.support.LocalRegistry;
 import io.queztl.e2e.support.OwnFolders;
+import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.random.Seeds;
@@ -160,7 +162,45 @@ class OutsideProjectTest {
     void secondBuild_inAnotherFolder_hasIdenticalJars() throws Exception {
         Map<String, String> settings = new HashMap<>(settings());
         settings.putAll(Map.of("TZ", "Asia/Tokyo", "LC_ALL", "C"));
-        assertThat(Release.build(folder, settings, "maven").jars()).isEqualTo(release.jars());
+        Map<String, String> first = release.jars();
+        Map<String, String> second = Release.build(folder, settings, "maven").jars();
+        // That jar is the result of a training run.
+        String trained = String.valueOf(translations().getFileName());
+        assertThat(first.remove(trained)).isNotNull();
+        assertThat(second.remove(trained)).isNotNull();
+        assertThat(second).isEqualTo(first);
+    }
+
+    private static Path translations() {
+        return release.artifact("queztl-stock", "-translations.jar");
+    }
+
+    @Test
+    void jarWithTranslations_servesTheRunnerOfAFirstVm() throws Exception {
+        run(libraries, "gpg", "--verify", translations() + ".asc");
+        // The tests' own class path adds only other people's libraries.
+        List<String> jars = new ArrayList<>(List.of(translations().toString()));
+        for (String id : requireNonNull(release.maven().resolve("io/queztl").toFile().list())) {
+            jars.add(release.artifact(id, ".jar").toString());
+        }
+        jars.add(System.getProperty("java.class.path"));
+        List<String> queztl =
+                new ArrayList<>(
+                        List.of(
+                                "env",
+                                "QUEZTL_AOT=off",
+                                "QUEZTL_ACCEL=software",
+                                "XDG_CACHE_HOME=" + folder.resolve("cache")));
+        queztl.addAll(Queztl.java(Main.class));
+        queztl.set(queztl.indexOf("-cp") + 1, String.join(":", jars));
+        try {
+            OwnFolders user = new OwnFolders(folder, queztl);
+            user.done("run", "-d", "--name", "vm", "--stats", "--exec", "true");
+            user.done("wait", "vm");
+            assertThat(user.run("logs", "vm").toString()).containsPattern("\n  stored +[1-9]");
+        } finally {
+            OwnFolders.endProcesses(folder);
+        }
     }
 
     @Test

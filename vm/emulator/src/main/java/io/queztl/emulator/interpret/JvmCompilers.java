@@ -77,18 +77,23 @@ public final class JvmCompilers {
     }
 
     /** Has C2 take less time on a host where that comes from the vCPUs. */
-    public static void spareVcpus() {
-        HotSpot.optimizeSooner(false);
+    private static void spareVcpus() {
         if (Runtime.getRuntime().availableProcessors() <= FEW_CPUS) {
             HotSpot.optimizeLater();
         }
     }
 
-    /** Lets C2 work early, until {@link #spareVcpus}: nobody waits for the guest. */
+    /** Lets C2 work early, until {@link #endEagerness}: nobody waits for the guest. */
     public static void compileEagerly() {
         all();
         HotSpot.optimizeAsUsual();
         HotSpot.optimizeSooner(true);
+    }
+
+    /** Undoes {@link #compileEagerly}. */
+    public static void endEagerness() {
+        HotSpot.optimizeSooner(false);
+        spareVcpus();
     }
 
     /** Lets C2 work until the first VM is built. */
