@@ -289,6 +289,7 @@ public final class NativeCpu implements AutoCloseable {
         // If nothing had to be mapped, the fault has another reason, and would come again.
         boolean mapped = (rights & access) != 0 && process.hasOrders();
         predictor.ran(
+                start,
                 nanos,
                 orders,
                 process.time.count(),

@@ -19,14 +19,18 @@ final class Predictor {
     private static final long OWN_EXIT_NANOS = 1500;
 
     /**
-     * A program's exit costs so many of the self-test's, which finds all that it needs in the
-     * host's caches.
+     * A stretch is warm if it follows the last one within so many of the self-test's exits. Like
+     * the self-test, it then finds all that it needs in the host's caches.
      */
+    private static final long WARM_GAP = 4;
+
+    /** Any other stretch's exit costs so many of the self-test's. */
     private static final long COLD_EXIT = 2;
 
     /**
-     * So many of the self-test's exits are the part of a stretch that earns nothing. A slow exit
-     * must not count as the program's work: it would keep a server in native mode for being slow.
+     * So many of the self-test's exits are the part of a cold stretch that earns nothing. A slow
+     * exit must not count as the program's work: it would keep a server in native mode for being
+     * slow.
      */
     private static final long UNEARNED_EXITS = 4;
 
@@ -73,6 +77,9 @@ final class Predictor {
 
     /** When those were measured, and the stretches since then. */
     private long measuredAt = System.nanoTime(), stretches;
+
+    /** When the last stretch ended. */
+    private long lastEnd = measuredAt;
 
     /** The counters at the last {@link #review}. */
     private long instructions, decoded, calls, faults;
@@ -150,6 +157,7 @@ final class Predictor {
     /**
      * Books a stretch in native mode.
      *
+     * @param start when it began
      * @param nanos how long it took, with its exit
      * @param orders how many the mapper has carried out for it
      * @param timeReads see {@link TimeReads#count}
@@ -157,16 +165,24 @@ final class Predictor {
      * @param foundCode whether it has ended at new code, which the translator would have had to
      *     decode
      */
-    void ran(long nanos, long orders, long timeReads, boolean polled, boolean foundCode) {
+    void ran(
+            long start,
+            long nanos,
+            long orders,
+            long timeReads,
+            boolean polled,
+            boolean foundCode) {
         stretches++;
         Account a = current;
         long exit = polled ? exitNanos / 3 : exitNanos;
+        boolean warm = start - lastEnd < WARM_GAP * exitNanos;
+        lastEnd = start + nanos;
         long cost =
-                COLD_EXIT * exit
+                (warm ? 1 : COLD_EXIT) * exit
                         + OWN_EXIT_NANOS
                         + (orders == 0 ? 0 : exitNanos + orders * orderNanos);
         long reads = Math.min(nanos, timeReads * exitNanos / (2 * TimeReads.SIGNAL_COST));
-        long own = Math.max(0, nanos - reads - UNEARNED_EXITS * exit);
+        long own = Math.max(0, nanos - reads - (warm ? exit * 3 / 2 : UNEARNED_EXITS * exit));
         long reserve = RESERVE * START_ORDERS * orderNanos;
         a.balance =
                 Math.min(
