@@ -105,12 +105,13 @@ SENSITIVE static int time_and_cpu_number_are_the_guests(void) {
 
 /* Writes "mov eax, value; ret" with a CPUID behind it, and calls it often. */
 static int rewrite_and_call(uint8_t *written, uint8_t *called, int calls) {
+    memset(written, 0x90, PAGE);
     for (int value = 0; value < ROUNDS; value++) {
-        written[64] = 0xb8;
-        memcpy(written + 65, &value, 4);
-        memcpy(written + 69, "\xc3\x0f\xa2", 3);
+        written[128] = 0xb8;
+        memcpy(written + 129, &value, 4);
+        memcpy(written + 133, "\xc3\x0f\xa2", 3);
         for (int i = 0; i < calls; i++) {
-            if (((int (*)(void))(called + 64))() != value) return 0;
+            if (((int (*)(void))(called + 128))() != value) return 0;
         }
     }
     return 1;
@@ -127,6 +128,27 @@ static int code_rewritten_through_another_address_runs(void) {
     uint8_t *written = mmap(NULL, PAGE, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
     uint8_t *called = mmap(NULL, PAGE, PROT_READ | PROT_EXEC, MAP_SHARED, file, 0);
     return rewrite_and_call(written, called, 40);
+}
+
+/* JIT compilers keep constants and headers beside their code. These words have the bytes of CPUID. */
+static int data_beside_hot_code_stays_intact(void) {
+    enum { CODE = 2048, WORDS = CODE / 8 };
+    static uint64_t expected[WORDS];
+    uint64_t random = 1;
+    for (int round = 0; round < 30; round++) {
+        for (int i = 0; i < WORDS; i++) {
+            random = random * 6364136223846793005u + 1;
+            expected[i] = round % 3 == 0 ? 0 : round % 3 == 1 ? 0x7f0000000000 | random >> 24 : random;
+        }
+        memcpy(&expected[100 + round], "\x0f\xa2", 2);
+        uint8_t *page = pages(1, PROT_READ | PROT_WRITE, MAP_PRIVATE);
+        memcpy(page, expected, CODE);
+        page[CODE] = 0xc3;
+        mprotect(page, PAGE, PROT_READ | PROT_EXEC | (round % 2 ? PROT_WRITE : 0));
+        for (int i = 0; i < 40; i++) ((void (*)(void))(page + CODE))();
+        if (memcmp(page, expected, CODE)) return 0;
+    }
+    return 1;
 }
 
 /* Runs a page, appends CPUID to it, and runs that. The kernel writes it, so no store is native. */
@@ -381,6 +403,7 @@ int main(int count, char **arguments) {
     CHECK(time_and_cpu_number_are_the_guests);
     CHECK(rewritten_code_runs);
     CHECK(code_rewritten_through_another_address_runs);
+    CHECK(data_beside_hot_code_stays_intact);
     CHECK(appended_code_sees_the_guests_cpu);
     CHECK(successor_of_a_jit_sees_the_guests_cpu);
     CHECK(other_threads_lose_rights_at_once);

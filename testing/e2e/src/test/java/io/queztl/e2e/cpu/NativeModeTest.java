@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(1800)
 class NativeModeTest {
     private static final String PROPERTY = "queztl.cpu.native";
-    private static final int CHECKS = 15;
+    private static final int CHECKS = 16;
     private static final int SECCOMP = 317, SIGSTOP = 19;
 
     @TempDir Path folder = Path.of("");

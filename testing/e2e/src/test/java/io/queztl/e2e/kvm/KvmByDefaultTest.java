@@ -43,7 +43,9 @@ class KvmByDefaultTest {
     @TempDir private Path folder = Path.of("");
 
     private static void assertAgreeUnderKvm(Map<String, String> parts) {
-        assertThat(parts.get("stats")).startsWith("exits\n");
+        assertThat(parts.get("stats"))
+                .as("the run that printed %s", parts.get("guest"))
+                .startsWith("exits\n");
         assertThat(parts.get("guest")).contains("spectre_v2:").isEqualTo(parts.get("host"));
     }
 

@@ -19,6 +19,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Arrays;
 import java.util.HexFormat;
+import java.util.stream.IntStream;
 
 /**
  * Lets Linux's vDSO read the TSC without a signal. In a {@link PatchedPages copy} of its page, a
@@ -60,6 +61,11 @@ final class ClockCalls {
     /** Forgets all sites, along with all copies. */
     void clear() {
         count = 0;
+    }
+
+    /** Whether a page has the sequence. */
+    static boolean areIn(byte[] page) {
+        return IntStream.range(0, page.length).anyMatch(at -> isAt(page, at));
     }
 
     /** Whether a page has the sequence at an offset, and no jump into its middle. */

@@ -29,6 +29,7 @@ final class SensitiveInstructions {
 
     private final Cpu c;
     private final Decoder decoder;
+    private final PlausibleCode plausible;
     private final boolean rdtsc;
     private final OpcodeSearch search;
     private final long host;
@@ -42,6 +43,7 @@ final class SensitiveInstructions {
         this.rdtsc = rdtsc;
         search = new OpcodeSearch(0x01, 0x31, 0xA2, 0xAE, 0xC7);
         decoder = new Decoder(c.cpuid.features());
+        plausible = new PlausibleCode(decoder);
         host = c.shared.memory.ram().address();
     }
 
@@ -70,7 +72,8 @@ final class SensitiveInstructions {
      * that has a replaced byte. Every instruction then either traps, or is intact.
      *
      * @param content the page's bytes
-     * @return null if an instruction from another page could have one of them
+     * @return null if an instruction from another page could have one of them, or if they may be
+     *     data
      */
     @Nullable BitSet traps(long linear, long ramOffset, byte[] content) {
         long page = host + ramOffset;
@@ -83,7 +86,24 @@ final class SensitiveInstructions {
                 next = at;
             }
         }
-        return next < MAX_LENGTH || crossesBorder(linear, page) ? null : traps;
+        if (next < MAX_LENGTH || crossesBorder(linear, page)) {
+            return null;
+        }
+        // The vDSO lists its alternative instructions among data that no program reads.
+        return ClockCalls.areIn(content) || areCode(page, content, traps) ? traps : null;
+    }
+
+    private boolean areCode(long page, byte[] content, BitSet traps) {
+        int first = traps.nextSetBit(0);
+        for (int at = first; at >= 0; at = traps.nextSetBit(at + 1)) {
+            if (beginsIn(page, at, at + 1)) {
+                if (!plausible.surrounds(content, first, at)) {
+                    return false;
+                }
+                first = traps.nextSetBit(at + 1);
+            }
+        }
+        return true;
     }
 
     private int length(byte[] content, int at) {
@@ -135,9 +155,13 @@ final class SensitiveInstructions {
             while (opcode < before && isPrefix(window[opcode] & 0xff)) {
                 opcode++;
             }
-            Insn i = opcode == before ? null : decoder.decode(window, at, length, Long.BYTES);
+            Insn i = decoder.decode(window, at, length, Long.BYTES);
+            if (opcode == before) {
+                // CLWB differs from XSAVEOPT only by its prefix.
+                return i == null || !i.row.mnemonic.equals("CLWB");
+            }
             if (i == null) {
-                return opcode == before;
+                return false;
             }
             at += i.end;
         }
