@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A debugger's side of the remote protocol, against a guest of a few instructions. */
-@Timeout(600)
+@Timeout(120)
 class GdbServerTest {
     /** mov al, 21; out 0xf4, al; hlt; jmp -3 */
     private static final String CODE = "b015e6f4f4ebfd";
@@ -38,6 +38,7 @@ class GdbServerTest {
 
         Debugger(int port) throws IOException {
             socket = new Socket(InetAddress.getLoopbackAddress(), port);
+            socket.setTcpNoDelay(true);
             in = socket.getInputStream();
             out = socket.getOutputStream();
         }
@@ -113,6 +114,49 @@ class GdbServerTest {
                 gdb.send("c");
             }
             assertThat(vm.awaitExit().toString()).contains("61");
+        }
+    }
+
+    @Test
+    void debugger_thatLeavesWhileTheGuestStops_letsItGoOn() throws Exception {
+        for (int round = 0; round < 100; round++) {
+            try (VirtualMachine vm = machine()) {
+                GdbServer server = vm.debug(0);
+                vm.startPaused();
+                try (Debugger gdb = new Debugger(server.port())) {
+                    assertThat(gdb.ask("Z0,100022,1")).isEqualTo("OK");
+                    gdb.send("c");
+                }
+                assertThat(vm.awaitExit().toString()).contains("43");
+            }
+        }
+    }
+
+    @Test
+    void breakpoint_thatTwoVcpusHit_isReportedOnceForEachHit() throws Exception {
+        VmConfig config =
+                VmConfig.of(TinyKernel.LOOP.write(folder)).withMemory(4 << 20).withCpus(2);
+        try (VirtualMachine vm = new MachineBuilder(config, new SoftwareAccelerator()).build()) {
+            GdbServer server = vm.debug(0);
+            vm.startPaused();
+            try (Debugger gdb = new Debugger(server.port())) {
+                // INIT and STARTUP at 0x8000 for the other vCPU; xor ebx, ebx; mov eax, 0x8005; jmp
+                // eax
+                String first =
+                        "c7050003e0fe00450c00" + "c7050003e0fe08460c00" + "31dbb805800000ffe0";
+                assertThat(gdb.ask("M100020,1d:" + first)).isEqualTo("OK");
+                // jmp 0:0x8005; then, in both modes: inc bx; jmp -3
+                assertThat(gdb.ask("M8000,8:ea0580000043ebfd")).isEqualTo("OK");
+                assertThat(gdb.ask("Z0,8005,1")).isEqualTo("OK");
+                long[] hits = new long[2];
+                while (Math.min(hits[0], hits[1]) < 200) {
+                    String stop = gdb.ask("c");
+                    assertThat(stop).matches("T05thread:[12];");
+                    assertThat(gdb.rip()).isEqualTo(0x8005);
+                    long rbx = Long.reverseBytes(Long.parseUnsignedLong(gdb.ask("p1"), 16));
+                    assertThat(rbx & 0xffff).isEqualTo(hits[stop.contains("1") ? 0 : 1]++ & 0xffff);
+                }
+            }
         }
     }
 

@@ -256,6 +256,9 @@ public abstract class AcceleratorContract extends WrittenPagesContract {
             for (int stop : new int[] {3, 22}) {
                 assertThat(m.vcpu(0).run()).isInstanceOf(VcpuExit.Debug.class);
                 assertThat(offset(m, start)).isEqualTo(stop);
+                // Each command to a vCPU's thread comes with a kick.
+                m.vcpu(0).kick();
+                assertThat(m.vcpu(0).run()).isInstanceOf(VcpuExit.Kicked.class);
             }
             assertThat(Runs.toHalt(m.vcpu(0))).isInstanceOf(VcpuExit.Halted.class);
             assertThat(offset(m, start)).isEqualTo(26);

@@ -57,8 +57,12 @@ public final class Interpreter {
     private long heldTraps;
 
     private volatile boolean singleStep;
+
+    /** RIP at the last stop for the debugger, until an instruction runs; else -1. */
     private long steppingOver = -1;
-    private boolean stoppedAtBreakpoint;
+
+    /** The number of instructions at that stop. */
+    private long instructionsAtStop;
 
     /** The next block holds a breakpoint: go through it by single instructions. */
     private boolean atBreakpoint;
@@ -166,9 +170,9 @@ public final class Interpreter {
 
     /** Runs until something needs the caller. */
     public VcpuExit run() {
-        // Going on from a breakpoint must not stop at it again.
-        steppingOver = stoppedAtBreakpoint ? c.rip : -1;
-        stoppedAtBreakpoint = false;
+        if (c.instructions != instructionsAtStop) {
+            steppingOver = -1;
+        }
         while (true) {
             try {
                 if (atBreakpoint) {
@@ -776,8 +780,7 @@ public final class Interpreter {
         if (stops.length != 0 && steppingOver != c.rip) {
             for (long s : stops) {
                 if (s == linear) {
-                    stoppedAtBreakpoint = true;
-                    return DEBUG;
+                    return stop(DEBUG);
                 }
             }
         }
@@ -822,8 +825,7 @@ public final class Interpreter {
             return stopAt(watched);
         }
         if (singleStep) {
-            stoppedAtBreakpoint = true;
-            return DEBUG;
+            return stop(DEBUG);
         }
         if ((c.systemFlags & Flags.RF) == 0 && !isDebugged()) {
             c.unattend(Cpu.ATTENTION_DEBUG);
@@ -833,8 +835,14 @@ public final class Interpreter {
 
     private VcpuExit stopAt(Watchpoint watched) {
         c.watched = null;
-        stoppedAtBreakpoint = true;
-        return new VcpuExit.Watched(watched);
+        return stop(new VcpuExit.Watched(watched));
+    }
+
+    /** Going on must not stop at a breakpoint here, even if a kick ends that run first. */
+    private VcpuExit stop(VcpuExit exit) {
+        steppingOver = c.rip;
+        instructionsAtStop = c.instructions;
+        return exit;
     }
 
     /** Whether the guest's own state, apart from RF, calls for single instructions. */

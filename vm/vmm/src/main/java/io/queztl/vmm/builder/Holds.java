@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Controls whether a VM runs: its vCPUs, its clock and its GPU run while it has no holder. Each
  * holder counts once, however often it asks. Any thread may call any method, except that a vCPU
- * thread may call only {@link #release}.
+ * thread may call only {@link #add} and {@link #release}.
  */
 final class Holds {
     /** Linux would report a longer step of its clock as a lockup. */
@@ -69,7 +69,7 @@ final class Holds {
         counted = some;
     }
 
-    /** Adds a holder to a VM that is already paused. */
+    /** Adds a holder without pausing anything: what is paused stays so. */
     synchronized void add(Object holder) {
         holders.add(holder);
     }

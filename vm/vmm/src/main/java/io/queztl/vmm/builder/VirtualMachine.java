@@ -705,7 +705,11 @@ public final class VirtualMachine implements AutoCloseable {
     public GdbServer debug(int port) throws IOException {
         GdbServer server =
                 board.closer.add(new GdbServer(port, vcpus, board.memory, new ForDebugger()));
-        events.debugger(server::stopped);
+        events.debugger((vcpu, touched) -> {
+            // At once, or the end of another hold would let the vCPU run on.
+            holds.add(Holder.DEBUGGER);
+            server.stopped(vcpu, touched);
+        });
         return server;
     }
 

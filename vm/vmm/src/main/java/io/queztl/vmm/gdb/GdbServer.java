@@ -18,9 +18,11 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Queue;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CancellationException;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.function.Function;
@@ -33,7 +35,8 @@ import org.jspecify.annotations.Nullable;
  * was paused before.
  *
  * <p>One thread accepts one debugger at a time and answers its packets; vCPU threads only report
- * that they stopped ({@link #stopped}).
+ * that they stopped ({@link #stopped}). If several stop at once, the debugger learns of one each
+ * time that it continues.
  */
 public final class GdbServer implements AutoCloseable {
     /** The machine around the vCPUs. */
@@ -52,6 +55,8 @@ public final class GdbServer implements AutoCloseable {
         /** Ends the VM. */
         void end();
     }
+
+    private record Stop(int vcpu, @Nullable Watchpoint touched) {}
 
     private static final int MOST_WATCHED_BYTES = 4096;
     private static final int PACKET_LIMIT = 0x4000;
@@ -125,6 +130,9 @@ public final class GdbServer implements AutoCloseable {
             } catch (IOException e) {
                 // The debugger went away; the next one may come.
             } finally {
+                if (connection instanceof Connection c) {
+                    c.leave();
+                }
                 connection = null;
                 breakpoints.clear();
                 watchpoints.clear();
@@ -173,8 +181,11 @@ public final class GdbServer implements AutoCloseable {
         final Socket socket;
         private final InputStream in;
         private final OutputStream out;
+        private final Queue<Stop> unreported = new ConcurrentLinkedQueue<>();
         private boolean acknowledge = true;
-        private boolean running;
+
+        /** The vCPUs whose next stop the debugger waits for; guarded by this. */
+        private List<VcpuThread> running = List.of();
 
         Connection(Socket socket) throws IOException {
             this.socket = socket;
@@ -228,8 +239,8 @@ public final class GdbServer implements AutoCloseable {
         }
 
         private synchronized void interrupt() throws IOException {
-            if (running) {
-                running = false;
+            if (!running.isEmpty()) {
+                running = List.of();
                 machine.stand();
                 reply(stopReply(SIGINT, null));
             }
@@ -237,22 +248,41 @@ public final class GdbServer implements AutoCloseable {
 
         /** On the vCPU's thread: others must not be waited for here. */
         void stopped(int vcpu, @Nullable Watchpoint touched) {
-            Thread.ofVirtual()
-                    .start(() -> {
-                        synchronized (this) {
-                            if (!running) {
-                                return;
-                            }
-                            running = false;
-                            machine.stand();
-                            current = vcpu;
-                            try {
-                                reply(stopReply(SIGTRAP, touched));
-                            } catch (IOException e) {
-                                // The debugger went away; its thread notices too.
-                            }
-                        }
-                    });
+            unreported.add(new Stop(vcpu, touched));
+            Thread.startVirtualThread(this::reportStop);
+        }
+
+        /**
+         * Reports the oldest stop of a vCPU that the debugger waits for; false if there is none.
+         */
+        private synchronized boolean reportStop() {
+            for (Stop stop : unreported) {
+                if (running.contains(vcpus.get(stop.vcpu))) {
+                    unreported.remove(stop);
+                    running = List.of();
+                    machine.stand();
+                    current = stop.vcpu;
+                    try {
+                        reply(stopReply(SIGTRAP, stop.touched));
+                    } catch (IOException e) {
+                        // The debugger went away; its thread notices too.
+                    }
+                    return true;
+                }
+            }
+            return false;
+        }
+
+        /** Whether the breakpoint or watchpoint of a stop is still set. */
+        private boolean isWanted(Stop stop) {
+            return stop.touched == null
+                    ? breakpoints.contains(on(stop.vcpu, Vcpu::state).rip())
+                    : watchpoints.contains(stop.touched);
+        }
+
+        /** After this no report pauses the VM, which nobody would resume. */
+        private synchronized void leave() {
+            running = List.of();
         }
 
         private String stopReply(int signal, @Nullable Watchpoint touched) {
@@ -398,8 +428,11 @@ public final class GdbServer implements AutoCloseable {
                                 v.singleStep(wanted);
                                 return true;
                             });
-            running = true;
-            machine.goOn(step ? List.of(vcpus.get(current)) : vcpus, true);
+            unreported.removeIf(stop -> step && stop.vcpu == current || !isWanted(stop));
+            running = step ? List.of(vcpus.get(current)) : vcpus;
+            if (!reportStop()) {
+                machine.goOn(running, true);
+            }
         }
 
         private void breakpoint(String p) throws IOException {
