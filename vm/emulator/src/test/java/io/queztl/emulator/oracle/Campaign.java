@@ -259,7 +259,10 @@ final class Campaign implements AutoCloseable {
 
     private void note(Form f, String difference, MemorySegment m, long s) {
         int fault = IntelDifferences.fault(m, s);
-        String reason = intel ? IntelDifferences.reason(f, soft, fault, m, s) : null;
+        String reason =
+                intel
+                        ? IntelDifferences.reason(f, soft, fault, m, s)
+                        : Zen1Differences.reason(f, soft.fault, fault);
         if (f.row.looksAtDescriptors() && f.lock) {
             reason = "newer CPUs of AMD's take LOCK with VERW, all others refuse it";
         }

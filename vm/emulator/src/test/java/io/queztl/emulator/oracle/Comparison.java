@@ -113,7 +113,7 @@ final class Comparison {
             note(d, "rflags", nf, sf);
         }
         if (m.get(LONG, before + CaseLayout.SEGMENTS) != 0) {
-            segments(c, m, s, d);
+            segments(f, c, m, s, d);
         }
         fp(f, soft, m, before, d);
         if (!soft.windowEquals(m, s + WINDOW) && !Exceptions.memoryMayDiffer(f, soft, m, before)) {
@@ -127,7 +127,7 @@ final class Comparison {
         return d.isEmpty() ? null : d.toString();
     }
 
-    private static void segments(Cpu c, MemorySegment m, long s, StringBuilder d) {
+    private static void segments(Form f, Cpu c, MemorySegment m, long s, StringBuilder d) {
         for (int k = 0; k < 6; k++) {
             int n = m.get(SHORT, s + CaseLayout.SELECTORS + 2 * k) & 0xffff;
             // The host's kernel came back by IRET, which makes 0 of all null selectors.
@@ -137,11 +137,11 @@ final class Comparison {
             }
         }
         long fs = m.get(LONG, s + CaseLayout.FS_BASE);
-        if (fs != c.base[Cpu.FS]) {
+        if (fs != c.base[Cpu.FS] && !Zen1Differences.keepsBase(f, c, Cpu.FS, fs)) {
             note(d, "fs base", fs, c.base[Cpu.FS]);
         }
         long gs = m.get(LONG, s + CaseLayout.GS_BASE);
-        if (gs != c.base[Cpu.GS]) {
+        if (gs != c.base[Cpu.GS] && !Zen1Differences.keepsBase(f, c, Cpu.GS, gs)) {
             note(d, "gs base", gs, c.base[Cpu.GS]);
         }
     }
