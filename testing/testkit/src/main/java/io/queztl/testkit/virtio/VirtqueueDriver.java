@@ -108,6 +108,16 @@ public final class VirtqueueDriver {
         return one(table, 16 * chain.size(), INDIRECT);
     }
 
+    /**
+     * Makes a descriptor of a split ring available that continues with itself. Changing one after
+     * {@link #add} would be too late: a device may take it without a notification.
+     */
+    public void addLoop(long address, int bytes) {
+        int head = next % size;
+        memory.write16(base + 16L * head + 14, head);
+        one(address, bytes, NEXT);
+    }
+
     private int one(long address, int bytes, int flags) {
         if (packed) {
             int id = nextId;

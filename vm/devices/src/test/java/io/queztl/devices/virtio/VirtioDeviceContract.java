@@ -168,9 +168,7 @@ public abstract class VirtioDeviceContract extends VirtioDeviceFixture {
     @Test
     void ring_withLoop_needsResetAndGoesOnAfterIt() throws Exception {
         start(0);
-        queues[requestQueue()].add(List.of(new Buffer(DATA, 16, false)));
-        memory.write16(queues[requestQueue()].descriptors() + 12, 1);
-        memory.write16(queues[requestQueue()].descriptors() + 14, 0);
+        queues[requestQueue()].addLoop(DATA, 16);
         registers.notifyQueue(requestQueue());
         awaitStatus(VirtioStatus.NEEDS_RESET);
         assertThat(interrupts.tryAcquire(10, TimeUnit.SECONDS)).isTrue();
