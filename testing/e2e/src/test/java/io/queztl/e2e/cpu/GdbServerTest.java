@@ -154,7 +154,14 @@ class GdbServerTest {
                     assertThat(stop).matches("T05thread:[12];");
                     assertThat(gdb.rip()).isEqualTo(0x8005);
                     long rbx = Long.reverseBytes(Long.parseUnsignedLong(gdb.ask("p1"), 16));
-                    assertThat(rbx & 0xffff).isEqualTo(hits[stop.contains("1") ? 0 : 1]++ & 0xffff);
+                    int vcpu = stop.contains("1") ? 0 : 1;
+                    assertThat(rbx & 0xffff).isEqualTo(hits[vcpu]++ & 0xffff);
+                    if (hits[vcpu] % 2 == 0) {
+                        // GDB steps over a breakpoint without it.
+                        assertThat(gdb.ask("z0,8005,1")).isEqualTo("OK");
+                        assertThat(gdb.ask("vCont;s:" + (vcpu + 1))).isEqualTo(stop);
+                        assertThat(gdb.ask("Z0,8005,1")).isEqualTo("OK");
+                    }
                 }
             }
         }

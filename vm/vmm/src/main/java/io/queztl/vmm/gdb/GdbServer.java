@@ -428,7 +428,9 @@ public final class GdbServer implements AutoCloseable {
                                 v.singleStep(wanted);
                                 return true;
                             });
-            unreported.removeIf(stop -> step && stop.vcpu == current || !isWanted(stop));
+            // GDB removes a breakpoint while it steps over it, and other vCPUs' hits must survive
+            // that.
+            unreported.removeIf(stop -> step ? stop.vcpu == current : !isWanted(stop));
             running = step ? List.of(vcpus.get(current)) : vcpus;
             if (!reportStop()) {
                 machine.goOn(running, true);
