@@ -140,8 +140,8 @@ class GdbServerTest {
             GdbServer server = vm.debug(0);
             vm.startPaused();
             try (Debugger gdb = new Debugger(server.port())) {
-                // INIT and STARTUP at 0x8000 for the other vCPU; xor ebx, ebx; mov eax, 0x8005; jmp
-                // eax
+                // INIT and STARTUP at 0x8000 for the other vCPU;
+                // xor ebx, ebx; mov eax, 0x8005; jmp eax
                 String first =
                         "c7050003e0fe00450c00" + "c7050003e0fe08460c00" + "31dbb805800000ffe0";
                 assertThat(gdb.ask("M100020,1d:" + first)).isEqualTo("OK");

@@ -838,7 +838,7 @@ public final class Interpreter {
         return stop(new VcpuExit.Watched(watched));
     }
 
-    /** Going on must not stop at a breakpoint here, even if a kick ends that run first. */
+    /** Records a debug stop: a resume skips a breakpoint here, even if a kick comes first. */
     private VcpuExit stop(VcpuExit exit) {
         steppingOver = c.rip;
         instructionsAtStop = c.instructions;

@@ -428,8 +428,7 @@ public final class GdbServer implements AutoCloseable {
                                 v.singleStep(wanted);
                                 return true;
                             });
-            // GDB removes a breakpoint while it steps over it, and other vCPUs' hits must survive
-            // that.
+            // GDB removes a breakpoint to step over it, so a step keeps the other vCPUs' hits.
             unreported.removeIf(stop -> step ? stop.vcpu == current : !isWanted(stop));
             running = step ? List.of(vcpus.get(current)) : vcpus;
             if (!reportStop()) {
