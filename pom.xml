@@ -122,6 +122,7 @@
       <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId><version>2.0.17</version></dependency>
       <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-jdk14</artifactId><version>2.0.17</version></dependency>
       <dependency><groupId>org.assertj</groupId><artifactId>assertj-core</artifactId><version>3.27.7</version></dependency>
+      <dependency><groupId>org.awaitility</groupId><artifactId>awaitility</artifactId><version>4.4.0</version></dependency>
     </dependencies>
   </dependencyManagement>
 
@@ -154,6 +155,7 @@
           <forkCount>${test.forks}</forkCount>
           <groups>${queztl.unit.groups}</groups>
           <trimStackTrace>false</trimStackTrace>
+          <systemPropertyVariables><queztl.test.results>${maven.multiModuleProjectDirectory}/target</queztl.test.results></systemPropertyVariables>
           <!-- By this, the time limit finds the detached processes of a JVM's tests. -->
           <environmentVariables><TEST_JVM_ID>${project.basedir} ${maven.build.timestamp} ${surefire.forkNumber}</TEST_JVM_ID></environmentVariables>
         </configuration>

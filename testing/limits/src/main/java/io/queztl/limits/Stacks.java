@@ -32,7 +32,7 @@ public final class Stacks {
 
     /** The kernel's view of each thread, and the stacks of a JVM. */
     public static String of(ProcessHandle process) {
-        String command = read(file(process, "cmdline")).replace('\0', ' ').strip();
+        String command = TestProcesses.commandLine(process);
         String text = "--- process %d: %s\n".formatted(process.pid(), command);
         try {
             text += threads(process);

@@ -29,11 +29,7 @@ final class TestProcesses {
     /** Those that have started at this time or later. */
     static List<ProcessHandle> startedSince(long ticks) {
         ProcessHandle self = ProcessHandle.current();
-        String id = System.getenv(MARK);
-        Stream<ProcessHandle> marked =
-                id == null
-                        ? Stream.empty()
-                        : ProcessHandle.allProcesses().filter(each -> isMarked(each, id));
+        Stream<ProcessHandle> marked = ProcessHandle.allProcesses().filter(TestProcesses::isMarked);
         return Stream.concat(Stream.of(self), marked)
                 .flatMap(each -> Stream.concat(Stream.of(each), each.descendants()))
                 .distinct()
@@ -42,8 +38,13 @@ final class TestProcesses {
                 .toList();
     }
 
-    private static boolean isMarked(ProcessHandle process, String id) {
-        return ("\0" + read(file(process, "environ"))).contains("\0" + MARK + "=" + id + "\0");
+    static boolean isMarked(ProcessHandle process) {
+        return System.getenv(MARK) instanceof String id
+                && ("\0" + read(file(process, "environ"))).contains("\0" + MARK + "=" + id + "\0");
+    }
+
+    static String commandLine(ProcessHandle process) {
+        return read(file(process, "cmdline")).replace('\0', ' ').strip();
     }
 
     private static long startTime(ProcessHandle process) {

@@ -1,4 +1,7 @@
-/** Ends tests that hang, with their processes. JUnit finds {@link TimeLimit} on the class path. */
+/**
+ * What every test has: a time limit, evidence of a failure, a record of its costs, defaults for
+ * waiting, and ports. JUnit finds the extensions on the class path.
+ */
 @NullMarked
 package io.queztl.limits;
 
