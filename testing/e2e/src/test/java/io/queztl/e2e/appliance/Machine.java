@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Tool;
+import io.queztl.limits.Ports;
 import io.queztl.testkit.KvmBed;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -23,12 +24,12 @@ final class Machine {
     static final String TOKEN = "0123456789abcdef0123456789abcdef";
 
     final Path disk;
-    final int sshPort = Tool.freePort();
+    final int sshPort = Ports.reserve();
 
     private final OwnFolders host;
     private final String name;
     private final int number;
-    private final int port = Tool.freePort();
+    private final int port = Ports.reserve();
     private final Path console;
     private final Path sshKey;
     private @Nullable Process process;

@@ -14,6 +14,7 @@ import io.queztl.api.backup.VmSelection;
 import io.queztl.api.resource.NetworkRequest;
 import io.queztl.base.Secret;
 import io.queztl.e2e.support.Tool;
+import io.queztl.limits.Ports;
 import io.queztl.node.Nodes;
 import io.queztl.testkit.Prerequisites;
 import java.nio.file.Files;
@@ -52,7 +53,7 @@ class ClusterBackupTest extends ClusterFixture {
                         "--node",
                         "node1",
                         "-p",
-                        "0.0.0.0:" + Tool.freePort() + ":80",
+                        "0.0.0.0:" + Ports.reserve() + ":80",
                         CountingVm.storeImage(cluster().home(1)),
                         "sleep",
                         "9999");
@@ -159,7 +160,7 @@ class ClusterBackupTest extends ClusterFixture {
                         "-m",
                         "128M",
                         "-p",
-                        Tool.freePort() + ":80",
+                        Ports.reserve() + ":80",
                         CountingVm.storeImage(cluster().home(1)),
                         "sh",
                         "-c",

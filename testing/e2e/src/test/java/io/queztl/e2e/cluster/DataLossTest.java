@@ -22,6 +22,7 @@ import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.TinyKernel;
 import io.queztl.e2e.support.Tool;
 import io.queztl.images.disk.Images;
+import io.queztl.limits.Ports;
 import io.queztl.linux.BootClock;
 import io.queztl.node.LocalNode;
 import io.queztl.store.cluster.Lease;
@@ -436,7 +437,7 @@ class DataLossTest {
     private void failOverWithAnExport() throws Exception {
         Path file = folder.resolve("shared.raw");
         Images.createRaw(file, 8 << 20);
-        int port = Tool.freePort();
+        int port = Ports.reserve();
         String export = "nbd://127.0.0.1:" + port;
         Process server =
                 new ProcessBuilder(

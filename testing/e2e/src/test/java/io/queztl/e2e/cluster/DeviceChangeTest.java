@@ -14,7 +14,7 @@ import io.queztl.api.resource.NetworkRequest;
 import io.queztl.api.spec.Digest;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.DataFolder;
-import io.queztl.e2e.support.Tool;
+import io.queztl.limits.Ports;
 import io.queztl.node.Nodes;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -131,7 +131,7 @@ class DeviceChangeTest extends ClusterFixture {
 
     @Test
     void diskAttachedUnderLoad_isWrittenMigratedAndDetached_withoutADifference() throws Exception {
-        int port = Tool.freePort();
+        int port = Ports.reserve();
         run();
         shell(
                 "vm",
@@ -185,7 +185,7 @@ class DeviceChangeTest extends ClusterFixture {
 
     @Test
     void changedVm_forksRestartsAndIsBackedUp() throws Exception {
-        int port = Tool.freePort();
+        int port = Ports.reserve();
         node(1).done("volume", "create", "--disk", "--size", "32M", "changed");
         first().networks().create(NetworkRequest.named("changed"));
         // A verbose guest is not cached, so it lacks the network's driver until the host sends it.
@@ -249,8 +249,8 @@ class DeviceChangeTest extends ClusterFixture {
 
     @Test
     void everyChange_outlivesRebootMigrationAndRestore() throws Exception {
-        int oldPort = Tool.freePort();
-        int port = Tool.freePort();
+        int oldPort = Ports.reserve();
+        int port = Ports.reserve();
         node(1).done("volume", "create", "--disk", "--size", "32M", "removed");
         node(1).done("volume", "create", "--disk", "--size", "32M", "added");
         run(

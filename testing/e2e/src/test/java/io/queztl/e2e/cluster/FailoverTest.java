@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.process.ProcessText;
 import io.queztl.e2e.support.Journey;
-import io.queztl.e2e.support.Tool;
+import io.queztl.limits.Ports;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -40,7 +40,7 @@ class FailoverTest {
     @Test
     @Journey("restarts the VMs of a failed node")
     void frozenNode_losesItsVmToAnother_andSetsItsDiskAside() throws Exception {
-        int port = Tool.freePort();
+        int port = Ports.reserve();
         cluster.run("db", 3, "-p", port + ":7");
         String id = cluster.info(3, "db").id();
         ProcessHandle old = cluster.runner(3, "db");

@@ -12,7 +12,7 @@ import io.queztl.base.json.Json;
 import io.queztl.e2e.daemon.Api;
 import io.queztl.e2e.daemon.Browser;
 import io.queztl.e2e.support.Journey;
-import io.queztl.e2e.support.Tool;
+import io.queztl.limits.Ports;
 import io.queztl.node.Nodes;
 import io.queztl.testkit.LongTest;
 import java.io.IOException;
@@ -36,7 +36,7 @@ import tools.jackson.databind.JsonNode;
 class GroupTest extends ClusterFixture {
     private static final int CONFLICT = ErrorCode.CONFLICT.exitStatus();
 
-    private final int port = Tool.freePort();
+    private final int port = Ports.reserve();
     private boolean hasNetwork;
 
     GroupTest() throws IOException {}

@@ -6,6 +6,7 @@ import io.queztl.e2e.daemon.Laptop;
 import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.Tool;
+import io.queztl.limits.Ports;
 import io.queztl.testkit.Prerequisites;
 import java.io.BufferedReader;
 import java.net.ConnectException;
@@ -28,7 +29,7 @@ class PrometheusTest extends OwnFoldersFixture {
     void configurationOfThePage_scrapesOnlyWithTheNodesCertificate() throws Exception {
         Path prometheus = Launcher.ROOT.resolve("target/prometheus/usr/bin/prometheus");
         Prerequisites.require(Files.exists(prometheus), "Prometheus is not installed");
-        String address = "127.0.0.1:" + Tool.freePort();
+        String address = "127.0.0.1:" + Ports.reserve();
         BufferedReader log =
                 own.builder("daemon", "--listen", address, "--tls").start().errorReader();
         assertThat(log.lines().anyMatch(line -> line.contains("https://"))).isTrue();
@@ -67,7 +68,7 @@ class PrometheusTest extends OwnFoldersFixture {
         Files.writeString(
                 folder.resolve("prometheus.yml"),
                 "global: {scrape_interval: 5s}\n" + page + distrusting);
-        String web = "127.0.0.1:" + Tool.freePort();
+        String web = "127.0.0.1:" + Ports.reserve();
         Process server =
                 new ProcessBuilder(
                                 prometheus.toString(),

@@ -6,6 +6,7 @@ import io.queztl.base.files.FileTrees;
 import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
+import io.queztl.limits.Ports;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -51,14 +52,14 @@ final class TestKubernetes implements AutoCloseable {
 
     /** Starts it with a list of controllers. */
     void start(String controllers) throws Exception {
-        String etcd = "http://127.0.0.1:" + Tool.freePort();
+        String etcd = "http://127.0.0.1:" + Ports.reserve();
         serve(
                 "etcd",
                 "--data-dir=etcd",
                 "--listen-client-urls=" + etcd,
                 "--advertise-client-urls=" + etcd,
-                "--listen-peer-urls=http://127.0.0.1:" + Tool.freePort());
-        int port = Tool.freePort();
+                "--listen-peer-urls=http://127.0.0.1:" + Ports.reserve());
+        int port = Ports.reserve();
         writeCredentials(port);
         serve(
                 "kube-apiserver",

@@ -6,6 +6,7 @@ import com.sun.net.httpserver.HttpServer;
 import com.sun.net.httpserver.SimpleFileServer;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
+import io.queztl.limits.Ports;
 import io.queztl.testkit.LongTest;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -72,7 +73,7 @@ class RemoteContextTest extends DockerFixture {
                         served,
                         SimpleFileServer.OutputLevel.NONE);
         web.start();
-        int port = Tool.freePort();
+        int port = Ports.reserve();
         Process git =
                 new ProcessBuilder(
                                 "git",

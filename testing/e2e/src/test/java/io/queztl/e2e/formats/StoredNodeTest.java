@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.api.backup.Retention;
 import io.queztl.base.files.Home;
 import io.queztl.e2e.support.OwnFolders;
-import io.queztl.e2e.support.Tool;
+import io.queztl.limits.Ports;
 import io.queztl.node.appliance.Seed;
 import io.queztl.store.backup.StoredSchedule;
 import io.queztl.store.vm.StoredVm;
@@ -66,7 +66,7 @@ class StoredNodeTest {
     void daemon_keepsItsCertificateTokensAndAuditLog_andRestoresTheBackups() throws Exception {
         // The schedule's place is not this test's.
         Files.delete(vms().get("db").folder().resolve(StoredSchedule.FILE));
-        String address = "127.0.0.1:" + Tool.freePort();
+        String address = "127.0.0.1:" + Ports.reserve();
         for (String remote : List.of("lab", "viewer")) {
             String file = "data/queztl/remotes/" + remote + ".json";
             Files.writeString(

@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import io.queztl.e2e.support.DebianVm;
 import io.queztl.e2e.support.SuiteGuest;
 import io.queztl.e2e.support.Tool;
+import io.queztl.limits.Ports;
 import io.queztl.testkit.LongTest;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -56,7 +57,7 @@ class DistroBootTest extends DistroFixture {
     private void start(String vm, String... options) throws Exception {
         String key = folder + "/" + vm + ".key";
         Tool.run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key);
-        ports.put(vm, Tool.freePort());
+        ports.put(vm, Ports.reserve());
         List<String> all = new ArrayList<>(List.of(options));
         all.addAll(
                 List.of(

@@ -8,6 +8,7 @@ import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
+import io.queztl.limits.Ports;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -49,7 +50,7 @@ class CompanyRegistryTest {
 
     /** Starts a registry with TLS, and returns its name; all have the same storage. */
     private String registry(String settings) throws Exception {
-        int port = Tool.freePort();
+        int port = Ports.reserve();
         Path file =
                 Files.writeString(
                         folder.resolve(port + ".yml"),
@@ -90,7 +91,7 @@ class CompanyRegistryTest {
         builder.environment().put("DOCKER_CONFIG", folder.toString());
         builder.environment().put("XDG_CACHE_HOME", folder.resolve("cache").toString());
         // A request for Docker Hub ends at a closed port.
-        builder.environment().put("https_proxy", "http://127.0.0.1:" + Tool.freePort());
+        builder.environment().put("https_proxy", "http://127.0.0.1:" + Ports.reserve());
         builder.environment().putAll(environment);
         return Tool.result(builder);
     }

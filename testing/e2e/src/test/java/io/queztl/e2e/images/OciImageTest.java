@@ -10,8 +10,8 @@ import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.LocalRegistry;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
-import io.queztl.e2e.support.Tool;
 import io.queztl.guests.stock.StockGuest;
+import io.queztl.limits.Ports;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.random.Seeds;
 import java.io.ByteArrayInputStream;
@@ -329,7 +329,7 @@ class OciImageTest {
             "--hostname=box",
             "--tmpfs=/scratch",
             "--network=lab",
-            "-p=127.0.0.1:%d:80".formatted(Tool.freePort()),
+            "-p=127.0.0.1:%d:80".formatted(Ports.reserve()),
             name,
             "sh",
             "-c",

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.e2e.support.GuestProgram;
 import io.queztl.e2e.support.Queztl;
-import io.queztl.e2e.support.Tool;
+import io.queztl.limits.Ports;
 import io.queztl.testkit.LongTest;
 import java.io.IOException;
 import java.io.InputStream;
@@ -147,7 +147,7 @@ class UserNetTest {
 
     @Test
     void forwardedPort_leadsToTheGuest() throws Exception {
-        int port = Tool.freePort();
+        int port = Ports.reserve();
         CompletableFuture<String> got = new CompletableFuture<>();
         Thread.ofVirtual()
                 .start(() -> {
@@ -179,7 +179,7 @@ class UserNetTest {
     @LongTest
     void iperf3_hasNoErrors() throws Exception {
         Path tools = GuestProgram.installed("/usr/bin/iperf3", folder);
-        int port = Tool.freePort();
+        int port = Ports.reserve();
         Process server =
                 new ProcessBuilder("iperf3", "-s", "-B", "127.0.0.1", "-p", "" + port)
                         .redirectErrorStream(true)

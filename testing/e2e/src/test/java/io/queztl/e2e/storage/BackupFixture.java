@@ -12,6 +12,7 @@ import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
+import io.queztl.limits.Ports;
 import io.queztl.node.LocalNode;
 import io.queztl.testkit.Prerequisites;
 import java.io.ByteArrayOutputStream;
@@ -109,7 +110,7 @@ abstract class BackupFixture {
                 Files.exists(rclone) && Files.exists(Tool.find("restic")),
                 "restic or rclone is not installed");
         Files.createDirectories(folder.resolve("s3/bucket"));
-        String address = "127.0.0.1:" + Tool.freePort();
+        String address = "127.0.0.1:" + Ports.reserve();
         Path log = folder.resolve("s3.log");
         s3 =
                 new ProcessBuilder(

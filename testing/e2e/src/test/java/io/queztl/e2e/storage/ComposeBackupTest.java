@@ -8,6 +8,7 @@ import io.queztl.e2e.docker.DockerFixture;
 import io.queztl.e2e.docker.DockerPlugins;
 import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.Tool;
+import io.queztl.limits.Ports;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
 import java.nio.file.Files;
@@ -38,7 +39,7 @@ class ComposeBackupTest extends BackupFixture {
         Prerequisites.require(
                 Files.exists(program) && Files.exists(Tool.find("restic")),
                 "restic or MinIO is not installed");
-        String address = "127.0.0.1:" + Tool.freePort();
+        String address = "127.0.0.1:" + Ports.reserve();
         Path log = folder.resolve("minio.log");
         ProcessBuilder builder =
                 new ProcessBuilder(program.toString(), "server", "--address", address, "minio");

@@ -1,5 +1,6 @@
 package io.queztl.e2e.support;
 
+import io.queztl.limits.Ports;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.NetworkInterface;
@@ -35,7 +36,7 @@ public final class DebianVm implements AutoCloseable {
         this.name = name;
         this.folder = folder;
         console = folder.resolve(name + ".console");
-        port = Tool.freePort();
+        port = Ports.reserve();
         if (!Files.exists(key())) {
             Tool.run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key().toString());
         }

@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Tag;
 @Target(ElementType.METHOD)
 @Retention(RetentionPolicy.RUNTIME)
 @Tag("journey")
+@ThroughLauncher
 public @interface Journey {
     /** The feature, as the README names it. */
     String value();

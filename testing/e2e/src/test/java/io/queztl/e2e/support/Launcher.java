@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The script {@code queztl} of the checkout or of a package. Tests start the product with it, so
@@ -24,6 +25,9 @@ public record Launcher(Path script, String aot) {
     /** The checkout. */
     public static final Path ROOT = Path.of("../..").toAbsolutePath().normalize();
 
+    /** The launcher of an installed package, which replaces the checkout's; or null. */
+    static final @Nullable String INSTALLED = System.getProperty("queztl.test.launcher");
+
     private static final int TRAINING_MINUTES = 10;
 
     /**
@@ -31,12 +35,11 @@ public record Launcher(Path script, String aot) {
      * system property {@code queztl.test.launcher} replaces it by that of an installed package.
      */
     static Launcher ofCheckout() {
-        String installed = System.getProperty("queztl.test.launcher");
-        Path script = ROOT.resolve(installed == null ? "queztl" : installed);
+        Path script = ROOT.resolve(INSTALLED == null ? "queztl" : INSTALLED);
         if ("off".equals(System.getenv("QUEZTL_AOT"))) {
             return new Launcher(script, "off");
         }
-        Path cache = ROOT.resolve("target/test-aot" + (installed == null ? "" : "-installed"));
+        Path cache = ROOT.resolve("target/test-aot" + (INSTALLED == null ? "" : "-installed"));
         Launcher launcher = new Launcher(script, cache.toString());
         try {
             launcher.train(cache);

@@ -1,5 +1,6 @@
 package io.queztl.e2e.support;
 
+import io.queztl.limits.Ports;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.net.HttpURLConnection;
@@ -28,7 +29,7 @@ public final class LocalRegistry implements AutoCloseable {
         Prerequisites.require(
                 Files.isExecutable(Path.of("/usr/bin/docker-registry")),
                 "docker-registry is not installed");
-        String host = "127.0.0.1:" + Tool.freePort();
+        String host = "127.0.0.1:" + Ports.reserve();
         Path settings = folder.resolve("registry.yml");
         Files.writeString(
                 settings,

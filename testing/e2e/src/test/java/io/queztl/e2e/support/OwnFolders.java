@@ -11,8 +11,6 @@ import io.queztl.base.process.ProcessText;
 import io.queztl.node.LocalNode;
 import io.queztl.store.snapshot.SnapshotStore;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -26,15 +24,17 @@ public record OwnFolders(Path folder, List<String> launcher) {
         this(folder, Queztl.command());
     }
 
-    /** The command, with its output piped and no input. */
+    /**
+     * Runs a command without input. One that starts no process runs in this JVM, unless the test is
+     * marked {@link ThroughLauncher}.
+     */
     public Queztl.Result run(String... arguments) throws Exception {
-        Path err = Files.createTempFile(folder, "err", "");
-        Process process = builder(arguments).redirectError(err.toFile()).start();
-        process.getOutputStream().close();
-        try (InputStream out = process.getInputStream()) {
-            String text = new String(out.readAllBytes(), StandardCharsets.UTF_8);
-            return new Queztl.Result(process.waitFor(), text, Files.readString(err));
+        Queztl.Result result = InProcessCommands.run(this, arguments);
+        if (result == null) {
+            return Tool.result(builder(arguments));
         }
+        result.note(List.of(folder + ": queztl", String.join(" ", arguments)));
+        return result;
     }
 
     /** The command, for whoever has other streams for it. */
@@ -79,9 +79,9 @@ public record OwnFolders(Path folder, List<String> launcher) {
 
     /** Ends all VMs there, and then what still runs, so that the folder can be deleted. */
     public void stopAll() throws Exception {
-        if (launcher.equals(Queztl.command())) {
+        if (InProcessCommands.homeOf(this) instanceof Home home) {
             // This saves a JVM for each command. Other launchers may have other users or folders.
-            Node node = new LocalNode(new Home(Map.copyOf(builder().environment())));
+            Node node = new LocalNode(home);
             for (VmInfo vm : node.list(false)) {
                 try {
                     node.stop(vm.key(), StopOptions.FORCE);

@@ -7,6 +7,7 @@ import io.queztl.base.files.Home;
 import io.queztl.emulator.ExecutionMode;
 import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.guests.stock.StockGuest;
+import io.queztl.limits.Evidence;
 import io.queztl.testkit.Prerequisites;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -22,7 +23,14 @@ import java.util.List;
 /** Runs the {@code queztl} command as users do, through its launcher. */
 public final class Queztl {
     /** What a run left. */
-    public record Result(int status, String out, String err) {}
+    public record Result(int status, String out, String err) {
+        /** Adds it to the test's evidence; the output of a foreground run is its console. */
+        public void note(List<String> command) {
+            Evidence.note(
+                    "$ %s\n%s%s[exit status %d]"
+                            .formatted(String.join(" ", command), out, err, status));
+        }
+    }
 
     static {
         // Here and not in a test, which may say what it expects on standard error, or have no
@@ -43,8 +51,13 @@ public final class Queztl {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         ByteArrayOutputStream err = new ByteArrayOutputStream();
         int status = run(in, out, err, arguments);
-        return new Result(
-                status, out.toString(StandardCharsets.UTF_8), err.toString(StandardCharsets.UTF_8));
+        Result result =
+                new Result(
+                        status,
+                        out.toString(StandardCharsets.UTF_8),
+                        err.toString(StandardCharsets.UTF_8));
+        result.note(command(arguments));
+        return result;
     }
 
     /** Runs it with pipes from and to these streams; an interrupt ends the process. */

@@ -3,8 +3,6 @@ package io.queztl.e2e.support;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -37,7 +35,8 @@ public final class Tool {
         process.getOutputStream().close();
         String printed =
                 new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        assertThat(process.waitFor()).as(printed).isZero();
+        new Queztl.Result(process.waitFor(), printed, "").note(builder.command());
+        assertThat(process.exitValue()).as(printed).isZero();
         return printed;
     }
 
@@ -50,16 +49,11 @@ public final class Tool {
             process.getOutputStream().close();
             String out =
                     new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-            return new Queztl.Result(process.waitFor(), out, Files.readString(err));
+            Queztl.Result result = new Queztl.Result(process.waitFor(), out, Files.readString(err));
+            result.note(builder.command());
+            return result;
         } finally {
             Files.delete(err);
-        }
-    }
-
-    /** A port of 127.0.0.1 for a program that cannot choose one by itself. */
-    public static int freePort() throws IOException {
-        try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            return free.getLocalPort();
         }
     }
 }
