@@ -16,8 +16,7 @@ exec 9>target/build.lock
 if command -v flock >/dev/null 2>&1; then flock 9; fi
 
 modules='--projects frontends/daemon,vm/hotspot --also-make'
-# The tests with Debian 13's kernel ignore the first property.
-tests='-Dmaven.test.skip=true -DskipTests'
+tests=-Dmaven.test.skip=true
 stale=
 threads=1C
 jvm='-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xms512m'

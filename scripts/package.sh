@@ -1,7 +1,7 @@
 #!/bin/sh
 # Builds the packages for users without a checkout: an archive with its own Java and the stock kernel
-# and, if dpkg-deb is available, an equivalent Debian package. Both go to target/package. --archive
-# builds only the archive, and --folder only its content, both without AOT caches and translations.
+# and, if dpkg-deb is available, an equivalent Debian package. Both go to target/package. --folder
+# builds only the archive's content, without AOT caches and translations.
 set -eu
 cd "$(dirname "$0")/.."
 . scripts/jdk.sh
@@ -48,13 +48,10 @@ if [ "${1:-}" = --folder ]; then
     echo "$home"
     exit 0
 fi
-[ "${1:-}" = --archive ] || scripts/train-aot.sh "$home" /opt/queztl
-level=6
-[ "${1:-}" != --archive ] || level=1
-tar -C "$package" --owner=0 --group=0 --sort=name -I "gzip -$level" -cf "$package/$name.tar.gz" "$name"
+scripts/train-aot.sh "$home" /opt/queztl
+tar -C "$package" --owner=0 --group=0 --sort=name -czf "$package/$name.tar.gz" "$name"
 echo "$package/$name.tar.gz"
 
-[ "${1:-}" != --archive ] || exit 0
 command -v dpkg-deb >/dev/null 2>&1 || exit 0
 root=$package/root
 mkdir -p "$root/DEBIAN" "$root/usr/lib" "$root/usr/bin" "$root/usr/share/doc/queztl" \

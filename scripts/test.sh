@@ -1,10 +1,14 @@
 #!/bin/bash
-# './dev test' and './dev e2e': installs what a set of tests needs, runs it, and prints a summary.
+# './dev test', './dev e2e' and './dev soak': installs what a set of tests needs, runs it, and prints a summary.
 # './dev help' has the options.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 # shellcheck source=/dev/null
 . scripts/jdk.sh
+
+# The most JVMs that the tests of each of CI's sets may start. Unlike minutes, the number does not
+# depend on the host. CONTRIBUTING.md says how a new test stays within it.
+declare -A jvm_budget=([first]=9999 [rest]=9999)
 
 maven() {
     MAVEN_OPTS="${MAVEN_OPTS:--XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xms512m}" \
@@ -42,49 +46,54 @@ modules_of() {
     printf %s "$all" | cut -d / -f 2,3 | sort -u
 }
 
-# Starts the training of the AOT caches that end-to-end tests share, while the unit tests run. Otherwise
-# the first clusters would start without theirs. If this fails, the tests train them.
-train() (
-    [ "${QUEZTL_AOT:-}" != off ] || return 0
-    export QUEZTL_AOT=$PWD/target/test-aot
-    XDG_RUNTIME_DIR=$(mktemp -d)
-    export XDG_RUNTIME_DIR XDG_DATA_HOME=$XDG_RUNTIME_DIR
-    timeout 600 ./queztl run --exec true || true
-    timeout 300 ./queztl cluster demo -n 1 || true
-    timeout 300 ./queztl cluster demo --down || true
-    rm -rf "$XDG_RUNTIME_DIR"
-)
+# Makes what the end-to-end tests share, while the unit tests run. If this fails, the tests that need
+# a part try again, and report why.
+set_up() {
+    local part
+    for part in commands daemons package; do
+        scripts/test-setup.sh $part || true
+    done
+}
 
-# Prints the slowest classes and the totals from Surefire's reports. Fails if there are none.
+# Prints the most costly classes and the totals. Fails if no test has run.
 summarize() {
     local reports
     mapfile -t reports < <(find ./*/*/target -maxdepth 2 -path '*/surefire-reports*/*.txt')
     [ ${#reports[@]} -gt 0 ] || return 1
     echo
-    echo "The slowest classes:"
-    sed -En 's/^Tests run: .*Time elapsed: ([0-9]+).* in io\.queztl\.(.*)/\1 \2/p' "${reports[@]}" |
-        sort -rn | awk 'NR <= 20 { printf "%6d s  %s\n", $1, $2 }'
+    echo "The slowest classes; $costs has all:"
+    printf '%8s %5s %16s\n' seconds JVMs 'other processes'
+    sort -rn "$costs" | awk 'NR <= 20 { printf "%8d %5d %16d  %s\n", $1, $2, $3, substr($4, 11) }'
+    echo "The tests have started $(started_jvms) JVMs${budget:+; the budget is $budget}."
+    [ ! -d target/evidence ] || echo "The evidence of the failures is in $PWD/target/evidence."
     awk -F '[:,] *' -v seconds="$SECONDS" '/^Tests run: / { run += $2; failed += $4 + $6; skipped += $8 }
         END { printf "%d tests passed, %d failed, %d were skipped or are long, in %d min %d s.\n",
             run - failed - skipped, failed, skipped, seconds / 60, seconds % 60 }' "${reports[@]}"
 }
 
+started_jvms() {
+    awk '{ sum += $2 } END { print sum + 0 }' "$costs"
+}
+
+costs=target/test-costs.tsv
 set=first
 only_e2e=false
 own_modules=false
 names=
+base=
+only=
+debian13=true
 arguments=()
 while [ $# -gt 0 ]; do
     case $1 in
         --rest | --all) set=${1#--} ;;
         --e2e) set=all only_e2e=true ;;
-        --long)
-            set=all
-            arguments+=(-Dqueztl.unit.groups=long -Dqueztl.e2e.groups=long -Dqueztl.debian13.skip=true)
-            ;;
+        --long) set=all only=long debian13=false ;;
+        --soak) set=all only=soak debian13=false ;;
+        --base=*) base=${1#*=} ;;
         --debian=13)
             export QUEZTL_APT_SOURCES=$PWD/testing/e2e/src/test/debian-13.sources
-            arguments+=(-Dqueztl.debian13.skip=true)
+            debian13=false
             ;;
         --debian=*) refuse "unsupported Debian release '${1#*=}': only 13 has a sources file." ;;
         --mode)
@@ -113,23 +122,42 @@ done
 
 packages=--$set
 modules=()
-[ "$set" != all ] || arguments+=(-Dqueztl.test.all=true -Dqueztl.debian13.groups= -Dtest.jit=)
+budget=
+# JUnit's tag expressions for the unit tests, the end-to-end tests, and their repetition with Debian 13.
+unit=${only:-!soak}
+[ "$only" != long ] || unit='long & !soak'
+e2e=$unit
+repeated='(drivers | kernel) & !soak'
+[ "$set" != all ] || arguments+=(-Dqueztl.test.all=true -Dtest.jit=)
 if [ -n "$names" ]; then
-    arguments+=("-Dtest=$names" -Dsurefire.failIfNoSpecifiedTests=false -Dqueztl.debian13.skip=true)
+    debian13=false
+    arguments+=("-Dtest=$names" -Dsurefire.failIfNoSpecifiedTests=false)
     mapfile -t modules < <(modules_of "$names")
     # A pattern may match end-to-end tests.
     [[ $set != first || ${modules[*]:-testing/e2e} != *testing/e2e* ]] || packages=--rest
 elif [ "$set" = first ]; then
-    arguments+=('-Dqueztl.unit.groups=!second-case' -Dqueztl.e2e.groups=journey -Dqueztl.debian13.skip=true)
+    unit='!second-case' e2e=journey debian13=false budget=${jvm_budget[first]}
 elif [ "$set" = rest ]; then
-    arguments+=(-Dqueztl.unit.groups=second-case '-Dqueztl.e2e.groups=!journey')
+    unit=second-case e2e='!journey' repeated=drivers budget=${jvm_budget[rest]}
     mapfile -t modules < <(grep -rl @SecondCase ./*/*/src/test/java | cut -d / -f 2,3 | sort -u)
     modules+=(testing/e2e)
+    for tag in $([ "$base" = none ] || scripts/unaffected-tests.sh "$base"); do
+        echo "dev: the tests tagged '$tag' do not run, because their inputs are unchanged; --base=none runs them."
+        e2e+=" & !$tag"
+    done
 fi
 if $only_e2e; then
-    arguments+=(-Dqueztl.debian13.skip=true)
+    debian13=false
     modules=(testing/e2e)
 fi
+if [ -z "$names" ]; then
+    arguments+=(-Dqueztl.leases.skip=false "-Dqueztl.leases.groups=$e2e & leases")
+    e2e+=' & !leases'
+fi
+! $debian13 || arguments+=(-Dqueztl.debian13.skip=false "-Dqueztl.debian13.groups=$repeated")
+# The user's own options come last, and so win.
+arguments=("-Dqueztl.unit.groups=$unit" "-Dqueztl.e2e.groups=$e2e"
+    "-Dqueztl.test.cache=${XDG_CACHE_HOME:-$HOME/.cache}" "${arguments[@]}")
 $own_modules || [ ${#modules[@]} -eq 0 ] || select_modules "${modules[@]}"
 
 # End-to-end tests start target/dist through the launcher. It is built while the packages install.
@@ -144,19 +172,22 @@ scripts/deps.sh "$packages" || installed=false
 wait $!
 $installed || [ "${CI:-}" != true ]
 
-rm -rf ./*/*/target/surefire-reports*
-# The tests build the package again if it is missing.
-package=target/test-package.tar.gz
-[ ! -f $package ] || [ -z "$(find target/dist/.checksum queztl scripts deploy docs testing/manual/site licenses LICENSE ./*.md \
-    -newer $package -print -quit 2>&1)" ] || rm $package
+# Cached guests and translations stay for the next run; images would look like leaks.
+rm -rf ./*/*/target/surefire-reports* target/evidence target/test-cache/*/queztl/{images,layers,logs,runs,steps}
+: >$costs
 status=0
-if [ "$set" = first ] && [ -z "$names" ] && ! $own_modules; then
-    train </dev/null >target/train.log 2>&1 &
+if [ -z "$names" ] && ! $own_modules; then
+    set_up </dev/null >target/test-setup.log 2>&1 &
 fi
 maven --fail-at-end test "${arguments[@]}" || status=$?
 wait
 if ! summarize && [ -n "$names" ] && [ $status -eq 0 ]; then
     refuse "no test matches '$names'."
+fi
+if [ -n "$budget" ] && [ "$(started_jvms)" -gt "$budget" ]; then
+    echo "dev: the tests have started $(started_jvms) JVMs, more than their budget of $budget. Find the classes" \
+        "in $costs, and let them share a daemon, a cluster or a guest." >&2
+    status=1
 fi
 $installed || echo "dev: some packages are missing (see above), so their tests were skipped." >&2
 exit $status

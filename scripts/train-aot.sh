@@ -44,7 +44,7 @@ collect() {
 }
 
 train() {
-    queztl=(env -i PATH="$PATH" HOME="$work" XDG_RUNTIME_DIR="$work" QUEZTL_AOT="$work/aot" QUEZTL_ACCEL=software
+    queztl=(env -i PATH="$(cd "${0%/*}/training" && pwd):$PATH" HOME="$work" XDG_RUNTIME_DIR="$work" QUEZTL_AOT="$work/aot" QUEZTL_ACCEL=software
         timeout "$limit_seconds" "$path/queztl")
     "${queztl[@]}" daemon &
     daemon=$!

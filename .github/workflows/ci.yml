@@ -23,11 +23,19 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/prepare
-      - run: .ci/run
+      - run: .ci/run "--base=$BASE"
+        env:
+          # A release has no base, and runs every test.
+          BASE: ${{ github.ref_type == 'tag' && 'none' || github.event.pull_request.base.sha || github.event.before }}
+      # The evidence has sparse disks and sockets, which an artifact cannot hold.
+      - if: failure()
+        run: "[ ! -d target/evidence ] || tar -C target --sparse --zstd -cf target/evidence.tar.zst evidence"
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
           name: reports
           path: |
             target/*.log
+            target/evidence.tar.zst
+            target/test-costs.tsv
             */*/target/surefire-reports*

@@ -6,10 +6,17 @@ on:
 permissions:
   contents: read
 jobs:
-  all:
-    # GitHub's own runners stop a job after six hours; the variable NIGHTLY_RUNNER names another.
-    runs-on: ${{ vars.NIGHTLY_RUNNER || 'ubuntu-latest' }}
-    timeout-minutes: 1440
+  test:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { name: all, task: test --all }
+          - { name: operation, task: soak OperationTest }
+          - { name: soaks, task: soak !OperationTest }
+    name: ${{ matrix.name }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 360
     container:
       # As in ci.yml.
       image: debian:12
@@ -23,11 +30,16 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/prepare
-      - run: ./dev test --all
+      - run: ./dev ${{ matrix.task }}
+      # The evidence has sparse disks and sockets, which an artifact cannot hold.
+      - if: failure()
+        run: "[ ! -d target/evidence ] || tar -C target --sparse --zstd -cf target/evidence.tar.zst evidence"
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: reports
+          name: reports-${{ matrix.name }}
           path: |
             target/*.log
+            target/evidence.tar.zst
+            target/test-costs.tsv
             */*/target/surefire-reports*

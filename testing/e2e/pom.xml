@@ -24,8 +24,12 @@
     <test.jit></test.jit>
     <!-- scripts/test.sh chooses the set of tests by these. -->
     <queztl.e2e.groups></queztl.e2e.groups>
-    <queztl.debian13.groups>drivers</queztl.debian13.groups>
-    <queztl.debian13.skip>false</queztl.debian13.skip>
+    <queztl.leases.groups></queztl.leases.groups>
+    <queztl.leases.skip>true</queztl.leases.skip>
+    <queztl.debian13.groups></queztl.debian13.groups>
+    <queztl.debian13.skip>true</queztl.debian13.skip>
+    <!-- Tests wait for about a third of their time, so three JVMs keep two cores busy. -->
+    <test.forks>3</test.forks>
     <!-- As the launcher has them: the translator orders compilations. Other modules' tests do without. -->
     <hotspot>${project.basedir}/../../vm/hotspot</hotspot>
     <hotspot.jvmArgs>-Xbootclasspath/a:${hotspot}/target/classes -XX:+UnlockDiagnosticVMOptions -XX:+WhiteBoxAPI -XX:-DisplayVMOutput -XX:-DontCompileHugeMethods -XX:MaxInlineSize=80 -XX:-ClipInlining -XX:CompilerDirectivesFile=${hotspot}/src/main/directives/regions.json</hotspot.jvmArgs>
@@ -36,12 +40,22 @@
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-surefire-plugin</artifactId>
         <configuration>
           <argLine>${test.jvmArgs} ${hotspot.jvmArgs}</argLine>
-          <!-- A guest keeps little more than one CPU at work. -->
-          <forkCount>2</forkCount>
           <groups>${queztl.e2e.groups}</groups>
           <runOrder>alphabetical</runOrder>
+          <!-- OwnCache fills it. -->
+          <environmentVariables><XDG_CACHE_HOME>${maven.multiModuleProjectDirectory}/target/test-cache/${surefire.forkNumber}</XDG_CACHE_HOME></environmentVariables>
         </configuration>
         <executions>
+          <execution>
+            <!-- A lease runs out if other tests take its node's CPU time, so these run alone. -->
+            <id>leases</id><phase>test</phase><goals><goal>test</goal></goals>
+            <configuration>
+              <skip>${queztl.leases.skip}</skip>
+              <groups>${queztl.leases.groups}</groups>
+              <forkCount>1</forkCount>
+              <reportsDirectory>${project.build.directory}/surefire-reports-leases</reportsDirectory>
+            </configuration>
+          </execution>
           <execution>
             <!-- Once more with Debian 13's kernel in the guests: './dev help' says which tests. -->
             <id>debian-13</id><phase>test</phase><goals><goal>test</goal></goals>

@@ -43,6 +43,7 @@ public final class Evidence
 
     static {
         NotedOutput.install();
+        Runtime.getRuntime().addShutdownHook(new Thread(TRAILS.getFirst()::deleteFolders));
     }
 
     /** Creates every {@code @TempDir}, as {@code junit-platform.properties} says. */

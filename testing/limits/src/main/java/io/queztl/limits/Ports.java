@@ -35,7 +35,7 @@ public final class Ports {
     public static synchronized int reserve() {
         try {
             if (locks == null) {
-                Path file = Path.of("/tmp", "queztl-test-ports-" + System.getProperty("user.name"));
+                Path file = Path.of("/tmp", "test-ports-" + System.getProperty("user.name"));
                 locks = FileChannel.open(file, CREATE, WRITE);
             }
             while (next < END) {

@@ -1,6 +1,7 @@
 package io.queztl.e2e.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.queztl.api.control.ExecFrames;
@@ -66,9 +67,8 @@ class ConfinementTest extends OwnFoldersFixture {
         try (PrivateListener _ = PrivateListener.open(folder.resolve("queztl/queztld"));
                 PrivateListener _ = PrivateListener.open(folder.resolve("queztl/other.sock"))) {
             Files.createSymbolicLink(folder.resolve("go"), Path.of(Long.toString(other.pid())));
-            while (!Files.readString(folder.resolve("report")).endsWith("end\n")) {
-                Thread.sleep(50);
-            }
+            await("the report")
+                    .until(() -> Files.readString(folder.resolve("report")).endsWith("end\n"));
             List<String> lines = Files.readAllLines(folder.resolve("report"));
             return lines.subList(0, lines.size() - 1);
         } finally {

@@ -1,10 +1,12 @@
 package io.queztl.e2e.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.TinyKernel;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
@@ -17,9 +19,9 @@ class ControlTest extends OwnFoldersFixture {
         Process vm =
                 own.builder("run", "--name=" + name, "--kernel=" + TinyKernel.LOOP.write(folder))
                         .start();
-        while (vm.isAlive() && own.run("stats", name).status() != 0) {
-            TimeUnit.MILLISECONDS.sleep(100);
-        }
+        await("the VM's start")
+                .failFast(() -> !vm.isAlive())
+                .until(() -> own.run("stats", name).status() == 0);
         return vm;
     }
 
@@ -33,15 +35,18 @@ class ControlTest extends OwnFoldersFixture {
                     .contains("\"state\":\"running\"", "\"cpus\":1");
             assertThat(own.run("stats", "loop").out()).contains("instructions\n", "jvm\n");
             long first = executed();
-            assertThat(executed()).isGreaterThan(first);
+            await("more instructions").until(() -> executed() > first);
 
             assertThat(own.run("pause", "loop")).isEqualTo(new Queztl.Result(0, "", ""));
             assertThat(own.run("ps").out()).contains("paused").hasLineCount(2);
             long paused = executed();
-            assertThat(executed()).isEqualTo(paused);
+            await("a count that stays")
+                    .during(Duration.ofMillis(300))
+                    .failFast(() -> executed() != paused)
+                    .until(() -> true);
 
             assertThat(own.run("resume", "loop").status()).isZero();
-            assertThat(executed()).isGreaterThan(paused);
+            await("more instructions").until(() -> executed() > paused);
 
             String kernel = "--kernel=" + TinyKernel.LOOP.write(folder);
             own.refused(2, "already running", "run", "--name=loop", kernel);
@@ -70,10 +75,12 @@ class ControlTest extends OwnFoldersFixture {
         String[] line = {"run", "--name=b", "-m=64M", "--balloon=0", "--kernel=" + kernel};
         Process vm = own.builder(line).start();
         try {
-            Queztl.Result first;
-            do {
-                first = own.run("balloon", "b", "16M");
-            } while (vm.isAlive() && first.status() != 0);
+            Queztl.Result first =
+                    await("the VM's start")
+                            .failFast(() -> !vm.isAlive())
+                            .until(
+                                    () -> own.run("balloon", "b", "16M"),
+                                    each -> each.status() == 0);
             // The tiny kernel has no driver.
             assertThat(first.out()).isEqualTo("target          16 MiB\nactual          0 MiB\n");
             own.refused(12, "all of the guest's 64M", "balloon", "b", "64M");

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.base.process.ShellText;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
+import io.queztl.e2e.support.ThroughLauncher;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
 import java.io.OutputStream;
@@ -21,6 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Shells, completion, the window's size and {@code prune}, on a running VM. */
 @LongTest
 @Timeout(600)
+@ThroughLauncher
 class EverydayCommandsTest {
     @TempDir Path folder = Path.of("");
 

@@ -1,11 +1,11 @@
 package io.queztl.e2e.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import io.queztl.api.StopOptions;
 import io.queztl.base.files.Home;
-import io.queztl.e2e.migration.MigrationHost;
 import io.queztl.e2e.support.GuestProgram;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.emulator.SoftwareAccelerator;
@@ -60,9 +60,8 @@ class ForceStopTest {
     }
 
     private void awaitEndOfProcesses() throws Exception {
-        MigrationHost.await(
-                "the end of the runners and their children",
-                () -> processes.stream().allMatch(ForceStopTest::hasEnded));
+        await("the end of the runners and their children")
+                .until(() -> processes.stream().allMatch(ForceStopTest::hasEnded));
         assertThat(cli().done("ps", "-q")).isEmpty();
     }
 
@@ -89,7 +88,7 @@ class ForceStopTest {
         hold(holder, start("transient", "sleep 9999", "--rm"));
         ProcessHandle busy = start("busy", "while :; do :; done");
         if (SoftwareAccelerator.nativeModeProblem() == null) {
-            MigrationHost.await("sandboxed processes", () -> busy.children().count() > 1);
+            await("sandboxed processes").until(() -> busy.children().count() > 1);
         }
         hold(holder, busy);
         busy.children().forEach(processes::add);

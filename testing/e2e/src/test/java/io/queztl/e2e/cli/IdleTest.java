@@ -1,6 +1,7 @@
 package io.queztl.e2e.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.support.Queztl;
 import java.nio.file.Files;
@@ -34,11 +35,11 @@ class IdleTest {
         try {
             process.getOutputStream().close();
             assertThat(process.inputReader().readLine()).isEqualTo("up");
-            // Times out if the idle VM does not shrink its heap.
-            while (kibibytes(process, "VmHWM") - kibibytes(process, "VmRSS") < 40 * MEBIBYTE) {
-                assertThat(process.isAlive()).isTrue();
-                TimeUnit.SECONDS.sleep(1);
-            }
+            await("a smaller heap")
+                    .failFast(() -> !process.isAlive())
+                    .until(() ->
+                            kibibytes(process, "VmHWM") - kibibytes(process, "VmRSS")
+                                    >= 40 * MEBIBYTE);
         } finally {
             process.destroy();
             assertThat(process.waitFor(60, TimeUnit.SECONDS)).isTrue();

@@ -6,6 +6,7 @@ import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.Queztl;
+import io.queztl.e2e.support.ThroughLauncher;
 import io.queztl.e2e.support.TinyKernel;
 import io.queztl.e2e.support.Tool;
 import io.queztl.runner.ExitStatus;
@@ -22,6 +23,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** How {@code queztl run} starts its processes, and which classes they load. */
 @Timeout(900)
+@ThroughLauncher
 class LaunchProtocolTest extends OwnFoldersFixture {
     /** An AOT cache loads all its classes at once, which would hide those that are needed. */
     private static final Launcher WITHOUT_CACHE = new Launcher(Queztl.LAUNCHER.script(), "off");

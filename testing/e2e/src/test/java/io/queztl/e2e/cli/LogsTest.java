@@ -6,6 +6,7 @@ import io.queztl.base.files.Home;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.Queztl;
+import io.queztl.e2e.support.ThroughLauncher;
 import io.queztl.e2e.support.TinyKernel;
 import io.queztl.node.LocalNode;
 import io.queztl.store.vm.StoredVm;
@@ -19,6 +20,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** Warnings and debug lines, through the launcher. */
 @Timeout(600)
+@ThroughLauncher
 class LogsTest extends OwnFoldersFixture {
     private static final String TIME = "[-0-9]{10}T[:.0-9]{12}Z ";
 

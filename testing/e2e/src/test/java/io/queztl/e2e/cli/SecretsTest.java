@@ -3,6 +3,7 @@ package io.queztl.e2e.cli;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
@@ -10,6 +11,7 @@ import io.queztl.base.files.Home;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.ServedNodes;
+import io.queztl.e2e.support.ThroughLauncher;
 import io.queztl.e2e.support.TinyKernel;
 import io.queztl.e2e.support.Tool;
 import io.queztl.store.cluster.MemberFile;
@@ -41,6 +43,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Uses each kind of secret with debug logs on, and then searches all that Queztl has written. */
 @Timeout(900)
+@ThroughLauncher
 class SecretsTest {
     /** The files whose purpose is to store a secret. */
     private static final String STORES =
@@ -194,10 +197,9 @@ class SecretsTest {
         serve.environment().put("QUEZTL_CLUSTER_SECRET", secret("the cluster's secret"));
         Path log = folder.resolve("a/serve.log");
         Process process = serve.redirectErrorStream(true).redirectOutput(log.toFile()).start();
-        while (!MemberFile.exists(home("a"))) {
-            assertThat(process.isAlive()).as(Files.readString(log)).isTrue();
-            Thread.sleep(100);
-        }
+        await("the cluster's founding")
+                .failFast("cluster serve has ended", () -> !process.isAlive())
+                .until(() -> MemberFile.exists(home("a")));
     }
 
     private Home home(String node) {

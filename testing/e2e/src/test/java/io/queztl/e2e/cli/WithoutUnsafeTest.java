@@ -8,6 +8,7 @@ import io.queztl.e2e.support.ExampleImages;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.Queztl;
+import io.queztl.e2e.support.ThroughLauncher;
 import io.queztl.e2e.support.Tool;
 import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
@@ -21,6 +22,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Queztl on a JVM that denies or lacks the memory access of {@code sun.misc.Unsafe} (JEP 471). */
 @Timeout(900)
+@ThroughLauncher
 class WithoutUnsafeTest extends OwnFoldersFixture {
     private static final String DENY = "--sun-misc-unsafe-memory-access=deny";
 

@@ -28,31 +28,29 @@ class ManualSiteTest {
                     "port", "use/network.html",
                     "out of memory", "use/troubleshooting.html");
 
-    @TempDir static Path unpacked = Path.of("");
+    private static Path site = Path.of("");
     private static List<String> launcher = List.of();
 
     @TempDir Path folder = Path.of("");
 
     @BeforeAll
     static void unpack() throws Exception {
-        launcher = Launcher.ofPackage(unpacked).command(List.of());
-        Prerequisites.require(Files.exists(site()), "the package was built without MkDocs");
-    }
-
-    private static Path site() {
-        return unpacked.resolve("manual");
+        Launcher unpacked = Launcher.ofPackage();
+        launcher = unpacked.command(List.of());
+        site = unpacked.script().resolveSibling("manual");
+        Prerequisites.require(Files.exists(site), "the package was built without MkDocs");
     }
 
     @Test
     void openedFromFiles_hasItsMenuAndSearch() throws Exception {
         try (Browser browser = Browser.start(folder)) {
             browser.resize(PHONE_WIDTH, PHONE_HEIGHT);
-            open(browser, site().toUri() + "reference/commands/backup.html");
+            open(browser, site.toUri() + "reference/commands/backup.html");
             String menu = "document.getElementById('pages').checkVisibility()";
             assertThat(browser.value(menu)).isEqualTo("false");
             browser.press("Menu");
             assertThat(browser.value(menu)).isEqualTo("true");
-            checkSearch(browser, site().toUri().toString());
+            checkSearch(browser, site.toUri().toString());
         }
     }
 
@@ -68,7 +66,8 @@ class ManualSiteTest {
             open(browser, start);
             checkSearch(browser, start.replace("index.html", ""));
 
-            for (String file : List.of("nosuch.html", "use", "..%2FLICENSE", "/" + unpacked)) {
+            for (String file :
+                    List.of("nosuch.html", "use", "..%2FLICENSE", "/" + site.getParent())) {
                 assertThat(awaited(browser, "fetch('./%s').then(r => r.status)".formatted(file)))
                         .as(file)
                         .isIn("400", "404");
@@ -111,9 +110,9 @@ class ManualSiteTest {
     }
 
     private static List<String> pages() throws Exception {
-        try (Stream<Path> files = Files.walk(site())) {
+        try (Stream<Path> files = Files.walk(site)) {
             List<String> pages =
-                    files.map(file -> site().relativize(file).toString())
+                    files.map(file -> site.relativize(file).toString())
                             .filter(name -> name.endsWith(".html"))
                             .toList();
             assertThat(pages).contains("inside/emulator.html", "project/ARCHITECTURE.html");

@@ -20,7 +20,7 @@ class WebConsoleTest {
     @Test
     @Journey("the web console")
     void vm_isMadeUsedAndDeleted() throws Exception {
-        Launcher unpacked = Launcher.ofPackage(folder.resolve("package"));
+        Launcher unpacked = Launcher.ofPackage();
         for (String file :
                 List.of(
                         "docs/use/install.md",

@@ -10,6 +10,7 @@ import java.util.Base64;
 import java.util.List;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
@@ -18,6 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
  * What a real API server makes of the chart and of the sidecar's pod, in a restricted namespace.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Tag("kubernetes")
 class KubernetesTest {
     static final String CHART = Launcher.ROOT.resolve("deploy/helm/queztl").toString();
     static final Path SIDECAR = Launcher.ROOT.resolve("deploy/testcontainers-pod.yaml");

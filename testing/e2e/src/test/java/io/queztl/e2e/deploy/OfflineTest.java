@@ -27,6 +27,7 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -131,7 +132,7 @@ class OfflineTest {
 
     @Test
     void unpackedPackage_bootsAGuestAndRunsALoadedImage() throws Exception {
-        Launcher unpacked = Launcher.ofPackage(folder.resolve("package"));
+        Launcher unpacked = Launcher.ofPackage();
         Path stock = unpacked.script().resolveSibling("stock");
         assertThat(stock.resolve("SOURCES.txt"))
                 .content()
@@ -156,7 +157,8 @@ class OfflineTest {
                     .doesNotContain("--kernel");
             environment.put("QUEZTL_STOCK_DIR", stock.toString());
             assertThat(done(with(checkout, "doctor")))
-                    .containsPattern("ok  stock kernel .* is installed in .*/package/stock/debian");
+                    .containsPattern(
+                            "ok  stock kernel .* is installed in .*/test-package/queztl/stock/debian");
         }
     }
 
@@ -187,6 +189,7 @@ class OfflineTest {
     }
 
     @Test
+    @Tag("packaging")
     void artifact_givesTheLibraryItsKernel() throws Exception {
         try (Namespace offline = Namespace.create()) {
             assertThat(done(offline.inside(withArtifact(Program.class)))).isEqualTo("Linux\n");

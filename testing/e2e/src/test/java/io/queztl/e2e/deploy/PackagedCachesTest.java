@@ -6,7 +6,6 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Tool;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -22,11 +21,7 @@ class PackagedCachesTest {
         assumeTrue(
                 Tool.result(new ProcessBuilder("unshare", "-Urm", "true")).status() == 0,
                 "this host allows no user namespaces");
-        Path built = folder.resolve("built");
-        Launcher _ = Launcher.ofPackage(built);
-        Path installed = Files.createDirectory(folder.resolve("opt")).resolve("queztl");
-        Tool.run(Launcher.ROOT + "/scripts/train-aot.sh", built.toString(), installed.toString());
-        Files.move(built, installed);
+        Path installed = Launcher.ofPackage().script().resolveSibling("");
         Path cache = folder.resolve("cache");
         OwnFolders user =
                 new OwnFolders(
@@ -41,19 +36,24 @@ class PackagedCachesTest {
                     .containsPattern("\n  stored +[1-9]");
             user.done("run", "-d", "--name", "vm", "--exec", "sleep 1000");
             user.done("docker");
-            assertThat(mappedCaches(installed)).contains("queztl.aot", "queztl.plain.aot");
+            assertThat(mappedCaches(installed, folder)).contains("queztl.aot", "queztl.plain.aot");
             assertThat(cache.resolve("queztl/aot")).doesNotExist();
         } finally {
             OwnFolders.endProcesses(folder);
         }
     }
 
-    /** A JVM unmaps a cache that it rejects. */
-    private static String mappedCaches(Path installed) throws Exception {
+    /** Lists those of this test's processes. A JVM unmaps a cache that it rejects. */
+    private static String mappedCaches(Path installed, Path folder) throws Exception {
         return Tool.run(
                 "sh",
                 "-c",
-                "grep -hsF \"$0/queztl.\" /proc/[0-9]*/maps || true",
-                installed.toString());
+                """
+                for process in $(grep -lsz "^XDG_RUNTIME_DIR=$1$" /proc/[0-9]*/environ); do
+                    grep -hsF "$0/queztl." "${process%/*}/maps"
+                done; true
+                """,
+                installed.toString(),
+                folder.toString());
     }
 }

@@ -1,6 +1,7 @@
 package io.queztl.e2e.deploy;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.daemon.Laptop;
 import io.queztl.e2e.support.Launcher;
@@ -8,7 +9,6 @@ import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.Tool;
 import io.queztl.limits.Ports;
 import io.queztl.testkit.Prerequisites;
-import java.io.BufferedReader;
 import java.net.ConnectException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -17,6 +17,7 @@ import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import tools.jackson.databind.JsonNode;
@@ -30,9 +31,9 @@ class PrometheusTest extends OwnFoldersFixture {
         Path prometheus = Launcher.ROOT.resolve("target/prometheus/usr/bin/prometheus");
         Prerequisites.require(Files.exists(prometheus), "Prometheus is not installed");
         String address = "127.0.0.1:" + Ports.reserve();
-        BufferedReader log =
-                own.builder("daemon", "--listen", address, "--tls").start().errorReader();
-        assertThat(log.lines().anyMatch(line -> line.contains("https://"))).isTrue();
+        Path log = folder.resolve("daemon.log");
+        own.builder("daemon", "--listen", address, "--tls").redirectError(log.toFile()).start();
+        await("the daemon's address").until(() -> Files.readString(log).contains("https://"));
 
         Laptop node = new Laptop(folder);
         String other =
@@ -96,27 +97,30 @@ class PrometheusTest extends OwnFoldersFixture {
             throws Exception {
         HttpRequest request =
                 HttpRequest.newBuilder(URI.create("http://" + web + "/api/v1/targets")).build();
-        while (true) {
-            assertThat(server.isAlive())
-                    .as(Files.readString(folder.resolve("prometheus.log")))
-                    .isTrue();
-            Thread.sleep(200);
-            HttpResponse<String> response;
-            try {
-                response = http.send(request, HttpResponse.BodyHandlers.ofString());
-            } catch (ConnectException e) {
-                continue; // it is starting
-            }
-            String body = response.statusCode() == 200 ? response.body() : "{}";
-            for (JsonNode target : JsonMapper.shared().readTree(body).at("/data/activeTargets")) {
-                if (!target.path("scrapePool").asString().equals(job)) {
-                    continue;
-                }
+        return await("the target %s to be %s".formatted(job, health))
+                .failFast("Prometheus has ended", () -> !server.isAlive())
+                .ignoreException(ConnectException.class)
+                .until(
+                        () ->
+                                target(
+                                        http.send(request, HttpResponse.BodyHandlers.ofString()),
+                                        job,
+                                        health),
+                        Optional::isPresent)
+                .orElseThrow();
+    }
+
+    private static Optional<JsonNode> target(
+            HttpResponse<String> response, String job, String health) {
+        String body = response.statusCode() == 200 ? response.body() : "{}";
+        for (JsonNode target : JsonMapper.shared().readTree(body).at("/data/activeTargets")) {
+            if (target.path("scrapePool").asString().equals(job)) {
                 if (target.path("health").asString().equals(health)) {
-                    return target;
+                    return Optional.of(target);
                 }
                 assertThat(target.path("lastError").asString()).matches("|.*deadline exceeded.*");
             }
         }
+        return Optional.empty();
     }
 }

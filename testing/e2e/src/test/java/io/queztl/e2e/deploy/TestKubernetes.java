@@ -2,30 +2,31 @@ package io.queztl.e2e.deploy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.base.files.FileTrees;
 import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
+import io.queztl.limits.Evidence;
 import io.queztl.limits.Ports;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyPairGenerator;
+import java.time.Duration;
 import java.util.Base64;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
+import org.awaitility.Awaitility;
 
 /**
  * A Kubernetes control plane on loopback: etcd, the API server, and the controller that creates the
  * pods of StatefulSets. Pods run only with a {@link TestKubelet}.
  */
 final class TestKubernetes implements AutoCloseable {
-    private final Path folder = Files.createTempDirectory("test-kubernetes");
+    private final Path folder = Evidence.newFolder();
     private final Path config = folder.resolve("config");
     private final Map<String, Process> servers = new LinkedHashMap<>();
 
@@ -164,24 +165,16 @@ final class TestKubernetes implements AutoCloseable {
     }
 
     void await(String what, Callable<Boolean> condition) throws Exception {
-        long end = System.nanoTime() + TimeUnit.MINUTES.toNanos(5);
-        while (!condition.call()) {
-            if (System.nanoTime() - end > 0
-                    || !servers.values().stream().allMatch(Process::isAlive)) {
-                StringBuilder logs = new StringBuilder();
-                for (String program : servers.keySet()) {
-                    String log = Files.readString(folder.resolve(program + ".log"));
-                    logs.append("\n").append(log.substring(Math.max(0, log.length() - 1500)));
-                }
-                throw new AssertionError("gave up waiting for " + what + logs);
-            }
-            Thread.sleep(1000);
-        }
+        Awaitility.await(what)
+                .pollInterval(Duration.ofMillis(500))
+                .failFast(
+                        "a server has ended",
+                        () -> !servers.values().stream().allMatch(Process::isAlive))
+                .until(condition);
     }
 
     @Override
     public void close() {
         servers.values().forEach(server -> server.destroyForcibly().onExit().join());
-        FileTrees.deleteQuietly(folder);
     }
 }

@@ -2,20 +2,22 @@ package io.queztl.e2e.deploy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.base.files.FileTrees;
 import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.Namespace;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.ServedNodes;
 import io.queztl.e2e.support.Tool;
+import io.queztl.limits.Evidence;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
+import org.awaitility.Awaitility;
+import org.awaitility.core.ConditionTimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,7 +38,7 @@ public final class TestPodman implements AutoCloseable {
                 Files.exists(Path.of("/usr/lib/podman/aardvark-dns")),
                 "aardvark-dns is not installed");
         namespace = Namespace.create();
-        folder = Files.createTempDirectory(Path.of("/tmp"), "qp");
+        folder = Evidence.newFolder();
         // Podman would raise the limits of open files and processes, which a host may forbid.
         Files.writeString(
                 folder.resolve("containers.conf"),
@@ -136,18 +138,14 @@ public final class TestPodman implements AutoCloseable {
     }
 
     void await(String what, Callable<Boolean> condition) throws Exception {
-        long end =
-                System.nanoTime()
-                        + TimeUnit.SECONDS.toNanos(Integer.getInteger("queztl.test.patience", 300));
-        while (!condition.call()) {
-            if (System.nanoTime() - end > 0) {
-                StringBuilder logs = new StringBuilder();
-                for (String name : done("ps", "-a", "--format={{.Names}}").lines().toList()) {
-                    logs.append("\n").append(name).append(":\n").append(log(name));
-                }
-                throw new AssertionError("timed out waiting for " + what + logs);
+        try {
+            Awaitility.await(what).pollInterval(Duration.ofSeconds(1)).until(condition);
+        } catch (ConditionTimeoutException e) {
+            // The commands' output is part of the evidence.
+            for (String name : done("ps", "-a", "--format={{.Names}}").lines().toList()) {
+                log(name);
             }
-            Thread.sleep(1000);
+            throw e;
         }
     }
 
@@ -164,8 +162,6 @@ public final class TestPodman implements AutoCloseable {
             removeContainers();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-        } finally {
-            FileTrees.deleteQuietly(folder);
         }
     }
 }

@@ -1,6 +1,7 @@
 package io.queztl.e2e.deploy;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.Tool;
@@ -13,7 +14,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -233,7 +233,7 @@ class ToolDownloadTest {
         install("flock");
         Run first = startAndHoldDownload("mvnw");
         Run second = start("mvnw");
-        await(() -> second.output().contains("waiting for another download"));
+        await().until(() -> second.output().contains("waiting for another download"));
         mirror.secondHalf.countDown();
         first.ends(0);
         second.ends(0);
@@ -244,7 +244,7 @@ class ToolDownloadTest {
     void twoAtOnceWithoutFlock_leaveOneCopy() throws Exception {
         Run first = startAndHoldDownload("mvnw");
         Run second = start("mvnw");
-        await(() -> mirror.requests.size() == 2);
+        await().until(() -> mirror.requests.size() == 2);
         mirror.secondHalf.countDown();
         first.ends(0);
         second.ends(0);
@@ -294,7 +294,7 @@ class ToolDownloadTest {
     private Run startAndHoldDownload(String script, String... arguments) throws Exception {
         mirror.secondHalf = new CountDownLatch(1);
         Run run = start(script, arguments);
-        await(() -> !mirror.requests.isEmpty());
+        await().until(() -> !mirror.requests.isEmpty());
         return run;
     }
 
@@ -305,14 +305,6 @@ class ToolDownloadTest {
         builder.environment().clear();
         builder.environment().putAll(environment);
         return new Run(builder.redirectErrorStream(true).redirectOutput(log.toFile()).start(), log);
-    }
-
-    private static void await(Callable<Boolean> condition) throws Exception {
-        long deadline = System.nanoTime() + TimeUnit.MINUTES.toNanos(1);
-        while (!condition.call()) {
-            assertThat(deadline - System.nanoTime()).as("time left").isPositive();
-            Thread.sleep(20);
-        }
     }
 
     /** Puts a tool on the mirror, and names it and its checksum in the settings. */

@@ -118,9 +118,7 @@ class CompanyRegistryTest {
             Prerequisites.require(Files.exists(Tool.find(tool)), tool + " is not installed");
         }
         Tool.run(new ProcessBuilder("sh", "-ec", CERTIFICATES).directory(folder.toFile()));
-        own =
-                new OwnFolders(
-                        folder, Launcher.ofPackage(folder.resolve("package")).command(List.of()));
+        own = new OwnFolders(folder, Launcher.ofPackage().command(List.of()));
         String withLogin = registry("auth: {htpasswd: {realm: company, path: htpasswd}}");
         String mutual = registry("    clientcas: [ca.crt]");
         String name = withLogin + "/library/app:1";

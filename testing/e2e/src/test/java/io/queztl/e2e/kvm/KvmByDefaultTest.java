@@ -11,12 +11,14 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** {@code queztl run} without options takes KVM where it works, and shows the host's CPU. */
 @Timeout(3600)
+@Tag("nested-kvm")
 class KvmByDefaultTest {
     /** A laptop's address width, and two flaws that a guest has to mitigate. */
     private static final String INTEL = "vendor=intel,phys-bits=39,-mds_no,-ssb_no";

@@ -9,6 +9,7 @@ import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -17,6 +18,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** {@code --vfio} in a QEMU machine with an emulated IOMMU, NVMe disk and network card. */
 @Timeout(5400)
+@Tag("vfio")
 class VfioTest {
     /** A hub connects the card to the machine's own. The two functions of slot 13 share a group. */
     private static final String DEVICES =

@@ -2,6 +2,7 @@ package io.queztl.e2e.library;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.Disk;
 import io.queztl.DiskFormat;
@@ -25,7 +26,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -39,12 +39,6 @@ class LibraryLifeCycleTest extends OwnFoldersFixture {
 
     private VmBuilder small() {
         return host().builder().memory(MiB.of(128));
-    }
-
-    private static void await(Callable<Boolean> condition) throws Exception {
-        while (!condition.call()) {
-            Thread.sleep(50);
-        }
     }
 
     @Test
@@ -64,7 +58,7 @@ class LibraryLifeCycleTest extends OwnFoldersFixture {
             assertThat(vm.exec("ping", "-c", "1", "db").status()).isZero();
             assertThat(vm.health()).isIn(Health.STARTING, Health.UNHEALTHY);
             vm.exec("touch", "/up");
-            await(() -> vm.health() == Health.HEALTHY);
+            await().until(() -> vm.health() == Health.HEALTHY);
 
             vm.rename("other");
             assertThat(own.done("ps", "-q")).isEqualTo(vm.name() + "\n").isEqualTo("other\n");
@@ -121,7 +115,8 @@ class LibraryLifeCycleTest extends OwnFoldersFixture {
     void restartPolicy_appliesWithoutADaemon() throws Exception {
         VmBuilder failing = small().command("echo ran; exit 1");
         try (Vm vm = failing.restartPolicy(RestartPolicy.onFailure(1)).build().boot()) {
-            await(() -> vm.output().lines().filter("ran"::equals).count() == 2 && !vm.isRunning());
+            await().until(() ->
+                    vm.output().lines().filter("ran"::equals).count() == 2 && !vm.isRunning());
             assertThat(vm.exit().map(GuestExit::status)).contains(1);
         }
         assertThat(folder.resolve("queztl/docker-engine")).doesNotExist();
@@ -156,7 +151,7 @@ class LibraryLifeCycleTest extends OwnFoldersFixture {
     void programThatIsKilled_leavesNoVmAfterTheNextOne() throws Exception {
         RunningDaemon daemon = RunningDaemon.start(own);
         program().destroyForcibly().waitFor();
-        await(() -> own.done("ps", "-q").isEmpty());
+        await().until(() -> own.done("ps", "-q").isEmpty());
         // The daemon would apply the restart policy within a second.
         Thread.sleep(3000);
         assertThat(own.done("ps", "-q")).isEmpty();
@@ -173,7 +168,7 @@ class LibraryLifeCycleTest extends OwnFoldersFixture {
         Map<String, String> environment = own.builder().environment();
         environment.put("QUEZTL_AOT", caches.toString());
         VmHost.of(environment).builder().memory(MiB.of(128)).build().boot().close();
-        await(() -> {
+        await().until(() -> {
             try (Stream<Path> files = Files.list(caches)) {
                 return files.anyMatch(file -> file.toString().endsWith(".aot"));
             }

@@ -26,12 +26,14 @@ import java.util.zip.ZipEntry;
 import java.util.zip.ZipFile;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** What {@code ./dev release} builds, and other people's Maven projects that use it. */
 @Timeout(7200)
+@Tag("packaging")
 class OutsideProjectTest {
     private static final Path ROOT = Path.of("../..").toAbsolutePath().normalize();
     private static final String KEY = "release@example.org";

@@ -2,15 +2,18 @@ package io.queztl.e2e.project;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.limits.Evidence;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.awaitility.Awaitility;
 
 /** A command line in a shell on a terminal of its own, which {@code script(1)} makes. */
 final class ExampleTerminal implements AutoCloseable {
@@ -44,14 +47,10 @@ final class ExampleTerminal implements AutoCloseable {
                 String text = new String(buffer, 0, length, StandardCharsets.ISO_8859_1);
                 synchronized (this) {
                     printed.append(text.replace("\r", ""));
-                    notifyAll();
                 }
             }
         } catch (IOException e) {
             // It is closed while it prints.
-        }
-        synchronized (this) {
-            notifyAll();
         }
     }
 
@@ -72,17 +71,30 @@ final class ExampleTerminal implements AutoCloseable {
         }
     }
 
-    private synchronized void await(Pattern wanted) throws InterruptedException {
-        long end = System.nanoTime() + TimeUnit.MINUTES.toNanos(MINUTES);
-        Matcher matcher = wanted.matcher(printed);
-        while (!matcher.find(seen)) {
-            assertThat(reader.isAlive() && System.nanoTime() < end)
-                    .as("'%s' prints '%s'; it printed:%n%s", line, wanted, printed)
-                    .isTrue();
-            wait(1000);
-            matcher = wanted.matcher(printed);
+    private void await(Pattern wanted) {
+        try {
+            Awaitility.await("'%s' to print '%s'".formatted(line, wanted))
+                    .atMost(Duration.ofMinutes(MINUTES))
+                    .until(() -> {
+                        boolean ended = !reader.isAlive();
+                        boolean found = find(wanted);
+                        assertThat(found || !ended).as("'%s' prints '%s'", line, wanted).isTrue();
+                        return found;
+                    });
+        } finally {
+            synchronized (this) {
+                Evidence.note("$ %s\n%s".formatted(line, printed));
+            }
         }
-        seen = matcher.end();
+    }
+
+    private synchronized boolean find(Pattern wanted) {
+        Matcher matcher = wanted.matcher(printed);
+        boolean found = matcher.find(seen);
+        if (found) {
+            seen = matcher.end();
+        }
+        return found;
     }
 
     /** Waits for its end. */

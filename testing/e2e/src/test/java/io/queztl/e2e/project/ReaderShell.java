@@ -2,6 +2,7 @@ package io.queztl.e2e.project;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
@@ -20,7 +21,6 @@ import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -105,13 +105,11 @@ final class ReaderShell implements AutoCloseable {
         keyboard.write(". '%s' </dev/null >'%s' 2>&1; echo $?\n".formatted(script, output));
         keyboard.flush();
         BufferedReader statuses = bash.inputReader(UTF_8);
-        Instant limit = Instant.now().plus(COMMAND_LIMIT);
-        while (!statuses.ready()) {
-            if (bash.waitFor(20, TimeUnit.MILLISECONDS) || Instant.now().isAfter(limit)) {
-                throw new AssertionError(
-                        "'%s' has not returned; it printed:%n%s".formatted(command, read(output)));
-            }
-        }
+        await(command)
+                .atMost(COMMAND_LIMIT)
+                .pollInterval(Duration.ofMillis(20))
+                .failFast("the shell has ended", () -> !bash.isAlive())
+                .until(statuses::ready);
         return new Result(Integer.parseInt(statuses.readLine()), read(output));
     }
 

@@ -1,6 +1,7 @@
 package io.queztl.e2e.project;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 import static org.junit.platform.engine.discovery.DiscoverySelectors.selectMethod;
 
 import io.queztl.e2e.support.OwnFolders;
@@ -14,7 +15,6 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -81,10 +81,7 @@ class TimeLimitTest extends OwnFoldersFixture {
                 .contains("TIME LIMIT", "Hanging.readsFromAProcess", "\"queztl-vcpu-0\"")
                 .doesNotContain("still runs");
         // The VM's process takes a moment to release its lock.
-        long deadline = System.nanoTime() + TimeUnit.MINUTES.toNanos(1);
-        while (!own.done("ps", "-q").isEmpty()) {
-            assertThat(deadline - System.nanoTime()).as("the VM has ended").isPositive();
-        }
+        await("the VM's end").until(() -> own.done("ps", "-q").isEmpty());
     }
 
     @Test

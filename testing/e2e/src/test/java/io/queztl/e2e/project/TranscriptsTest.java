@@ -1,19 +1,22 @@
 package io.queztl.e2e.project;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.support.Launcher;
+import io.queztl.limits.Evidence;
 import io.queztl.testkit.random.Seeds;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
+import org.awaitility.core.ConditionTimeoutException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -32,7 +35,6 @@ class TranscriptsTest {
             "tutorials/.*|use/(backups|remote|failover|command-line|daemon|disk-volumes|network"
                     + "|share|snapshots|warm-starts).md|"
                     + README;
-    private static final Duration REPEAT_LIMIT = Duration.ofMinutes(5);
 
     private static List<String> pages() throws IOException {
         try (Stream<Path> files = Files.walk(DOCS)) {
@@ -77,6 +79,7 @@ class TranscriptsTest {
                         "$ %s\n%s[status %d]\n"
                                 .formatted(step.command(), result.output(), result.status());
                 Files.writeString(log, real, StandardOpenOption.APPEND);
+                Evidence.note(real);
                 if (!agree(step, result)) {
                     differences.add("%n%s:%d:%n%s".formatted(page, step.line(), real));
                 }
@@ -87,15 +90,20 @@ class TranscriptsTest {
 
     private static ReaderShell.Result run(ReaderShell shell, Transcript.Step step)
             throws IOException, InterruptedException {
-        Instant limit = Instant.now().plus(REPEAT_LIMIT);
-        ReaderShell.Result result = shell.run(step.command());
-        for (int seconds = 1;
-                step.repeats() && !agree(step, result) && Instant.now().isBefore(limit);
-                seconds++) {
-            TimeUnit.SECONDS.sleep(seconds);
-            result = shell.run(step.command());
+        AtomicReference<ReaderShell.Result> last = new AtomicReference<>(shell.run(step.command()));
+        if (step.repeats() && !agree(step, last.get())) {
+            try {
+                await().pollDelay(Duration.ofSeconds(1))
+                        .pollInterval((count, _) -> Duration.ofSeconds(Math.min(count, 3)))
+                        .until(() -> {
+                            last.set(shell.run(step.command()));
+                            return agree(step, last.get());
+                        });
+            } catch (ConditionTimeoutException e) {
+                // The caller reports the last output as a difference.
+            }
         }
-        return result;
+        return last.get();
     }
 
     private static boolean agree(Transcript.Step step, ReaderShell.Result result) {

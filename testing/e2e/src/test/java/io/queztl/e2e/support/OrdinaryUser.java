@@ -15,9 +15,16 @@ public final class OrdinaryUser {
 
     private OrdinaryUser() {}
 
-    /** Unpacks the package into a folder, and gives that to the user, with all that is in it. */
+    /** Copies the package into a folder, and gives that to the user, with all that is in it. */
     public static OwnFolders in(Path folder) throws Exception {
-        Launcher unpacked = Launcher.ofPackage(folder.resolve("package"));
+        // The checkout may be out of the user's reach.
+        Path copy = folder.resolve("package");
+        Tool.run(
+                "cp",
+                "-a",
+                Launcher.ofPackage().script().resolveSibling("").toString(),
+                copy.toString());
+        Launcher unpacked = new Launcher(copy.resolve("queztl"), "off");
         List<String> launcher = new ArrayList<>();
         if ((int) Files.getAttribute(folder, "unix:uid") == 0) {
             Prerequisites.require(

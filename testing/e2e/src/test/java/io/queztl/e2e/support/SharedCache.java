@@ -12,11 +12,11 @@ import java.nio.file.StandardCopyOption;
 import java.util.stream.Stream;
 
 /**
- * Gives a test that has a cache of its own the files of the user's, as hard links: what the test
+ * Gives a test that has a cache of its own the files of its JVM's, as hard links: what the test
  * deletes stays there.
  */
 public final class SharedCache {
-    private static final CacheFolder USERS = CacheFolder.of(new Home(System.getenv()));
+    private static final CacheFolder JVMS = CacheFolder.of(new Home(System.getenv()));
 
     private SharedCache() {}
 
@@ -26,7 +26,7 @@ public final class SharedCache {
      * @param cacheHome the test's {@code XDG_CACHE_HOME}
      */
     public static void folder(String name, Path cacheHome) throws IOException {
-        linkTree(USERS.folder(name), cacheHome.resolve("queztl").resolve(name));
+        linkTree(JVMS.folder(name), cacheHome.resolve("queztl").resolve(name));
     }
 
     /** Shares this build's translations, and its booted guests that belong to no image. */
@@ -34,7 +34,7 @@ public final class SharedCache {
         Path checksum = Launcher.ROOT.resolve("target/dist/.checksum");
         String build = Files.getLastModifiedTime(checksum).toString();
         try (DirectoryStream<Path> entries =
-                Files.newDirectoryStream(USERS.folder("warm"), "[0-9a-f]*")) {
+                Files.newDirectoryStream(JVMS.folder("warm"), "[0-9a-f]*")) {
             for (Path entry : entries) {
                 Path copy = cacheHome.resolve("queztl/warm").resolve(entry.getFileName());
                 try {
@@ -50,7 +50,7 @@ public final class SharedCache {
         }
     }
 
-    private static void linkTree(Path from, Path to) throws IOException {
+    static void linkTree(Path from, Path to) throws IOException {
         try (Stream<Path> files = Files.walk(from)) {
             for (Path file : files.toList()) {
                 Path copy = to.resolve(from.relativize(file).toString());
