@@ -3,7 +3,9 @@ package io.queztl.e2e.appliance;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.QueztlVersion;
+import io.queztl.e2e.daemon.Laptop;
 import io.queztl.e2e.support.Launcher;
+import io.queztl.e2e.support.Loopback;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.ServedNodes;
@@ -22,7 +24,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.concurrent.ThreadLocalRandom;
+import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -42,11 +44,7 @@ class ApplianceDaemonTest {
 
     @TempDir Path folder = Path.of("");
 
-    private final String subnet =
-            "127.%d.%d."
-                    .formatted(
-                            ThreadLocalRandom.current().nextInt(100, 250),
-                            ThreadLocalRandom.current().nextInt(250));
+    private final String subnet = Loopback.subnet();
     private final List<FakeSystem> systems = new ArrayList<>();
 
     /** A real daemon on a system that reboots at once, and on which {@link #BROKEN} fails. */
@@ -117,17 +115,9 @@ class ApplianceDaemonTest {
             return Texts.await(daemon, root.resolve("run/queztl/status"), pattern);
         }
 
-        String[] add(String remote, String token) throws Exception {
-            return new String[] {
-                "remote",
-                "add",
-                remote,
-                host + ":7440",
-                "--token",
-                token,
-                "--fingerprint",
-                await("Fingerprint: +(\\w+)")
-            };
+        String add(String remote, String token) throws Exception {
+            return "remote add %s %s:7440 --token %s --fingerprint %s"
+                    .formatted(remote, host, token, await("Fingerprint: +(\\w+)"));
         }
     }
 
@@ -149,7 +139,7 @@ class ApplianceDaemonTest {
 
     @Test
     void codeLogsInOnce_seedsFormACluster_andAnUpdateStopsAtTheFirstFailure() throws Exception {
-        OwnFolders laptop = new OwnFolders(folder);
+        Laptop laptop = new Laptop(folder);
         String cluster =
                 "cluster-peers = %s1 %<s2\ncluster-secret = the-secret-of-this-tests-cluster\n"
                         .formatted(subnet);
@@ -166,33 +156,38 @@ class ApplianceDaemonTest {
         }
         laptop.done(second.add("b", Machine.TOKEN));
         for (String remote : List.of("a", "b")) {
-            long end = System.nanoTime() + Texts.PATIENCE.toNanos();
-            while (laptop.done("--remote", remote, "cluster", "status").contains("unreachable")) {
-                assertThat(end - System.nanoTime()).as("the first heartbeats").isPositive();
-            }
+            Awaitility.await("the first heartbeats")
+                    .until(() ->
+                            !laptop.done("--remote " + remote + " cluster status")
+                                    .contains("unreachable"));
         }
 
         Queztl.Result failed =
-                laptop.run("--remote=a", "appliance", "update", update(BROKEN, "0.10.0-late"));
+                laptop.run("--remote=a appliance update " + update(BROKEN, "0.10.0-late"), "");
         assertThat(failed.err())
                 .contains(
                         "b: draining",
                         "node 'b': version 0.10.0-late did not become ready, so " + DATE)
                 .doesNotContain("a: rebooting");
         assertThat(failed.status()).isEqualTo(12);
-        assertThat(laptop.done("--remote=a", "appliance", "update", update(WORKING, "0.5.0-new")))
+        assertThat(
+                        new OwnFolders(folder)
+                                .done(
+                                        "--remote=a",
+                                        "appliance",
+                                        "update",
+                                        update(WORKING, "0.5.0-new")))
                 .isEqualTo("b runs version 0.5.0-new\na runs version 0.5.0-new\n");
-        String operator =
-                laptop.done("--remote=b", "token", "create", "o", "--role=operator").strip();
+        String operator = laptop.done("--remote=b token create o --role=operator");
         laptop.done(second.add("o", operator));
-        assertThat(laptop.done("--remote=o", "appliance", "status"))
+        assertThat(laptop.done("--remote=o appliance status"))
                 .containsPattern(
                         "(?m)^a +\\Q%s-20270131.100000\\E +- +ready".formatted(QueztlVersion.TEXT));
-        assertThat(laptop.done("--remote=o", "appliance", "status", "--json"))
+        assertThat(laptop.done("--remote=o appliance status --json"))
                 .as("what a client of c576597b compares with its update")
                 .containsPattern("\"version\": ?\"" + WORKING);
-        laptop.refused(16, "needs the role admin", "--remote=o", "appliance", "reboot", "a");
-        laptop.refused(16, "needs the role admin", "--remote=o", "appliance", "df");
+        laptop.refused(16, "needs the role admin", "--remote=o appliance reboot a");
+        laptop.refused(16, "needs the role admin", "--remote=o appliance df");
     }
 
     /** An appliance wrote the fixture, after its seed's token had been replaced and revoked. */
@@ -205,48 +200,41 @@ class ApplianceDaemonTest {
                 "--no-same-owner",
                 "-xf",
                 Launcher.ROOT + "/testing/e2e/fixtures/appliance-1/data.tar.gz");
-        OwnFolders laptop = new OwnFolders(folder);
+        Laptop laptop = new Laptop(folder);
         FakeSystem old = new FakeSystem(null);
         assertThat(old.await("(?s).*State: +ready"))
                 .contains("8da1c24e2e65a9a0dbb168d92da9a4bc")
                 .doesNotContain("Login code");
         laptop.refused(16, "token", old.add("old", Machine.TOKEN));
         laptop.done(old.add("old", FIXTURE_TOKEN));
-        assertThat(laptop.done("--remote=old", "appliance", "status")).contains("rack1");
+        assertThat(laptop.done("--remote=old appliance status")).contains("rack1");
 
-        laptop.done("--remote=old", "cluster", "init", "--name=rack1", "--address=" + old.host);
+        laptop.done("--remote=old cluster init --name=rack1 --address=" + old.host);
         FakeSystem joined =
                 new FakeSystem(
                         "name = rack2\nadmin-token = %s\ncluster-token = %s"
                                 .formatted(
                                         Machine.TOKEN + "2",
-                                        laptop.done("--remote=old", "cluster", "token")));
+                                        laptop.done("--remote=old cluster token")));
         joined.await("State: +ready");
         laptop.done(joined.add("new", Machine.TOKEN + "2"));
         assertThat(
-                        laptop.run("--remote=new", "appliance", "prune", "--node=rack1", "volumes")
+                        new OwnFolders(folder)
+                                .run(
+                                        "--remote=new",
+                                        "appliance",
+                                        "prune",
+                                        "--node=rack1",
+                                        "volumes")
                                 .status())
                 .as("without -f")
                 .isNotZero();
-        assertThat(
-                        laptop.done(
-                                "--remote=new",
-                                "appliance",
-                                "prune",
-                                "--node=rack1",
-                                "-f",
-                                "volumes"))
-                .isEqualTo("volumes notes\n");
+        assertThat(laptop.done("--remote=new appliance prune --node=rack1 -f volumes"))
+                .isEqualTo("volumes notes");
 
         Path report = folder.resolve("report.tar.gz");
-        assertThat(
-                        laptop.done(
-                                "--remote=new",
-                                "appliance",
-                                "doctor",
-                                "--report=" + report,
-                                "--node=rack1"))
-                .isEqualTo(report + "\n");
+        assertThat(laptop.done("--remote=new appliance doctor --node=rack1 --report=" + report))
+                .isEqualTo(report.toString());
         assertThat(Tool.run("tar", "-xzOf", report.toString(), "queztl-report/cluster.txt"))
                 .containsPattern("self\" : \"rack1");
     }

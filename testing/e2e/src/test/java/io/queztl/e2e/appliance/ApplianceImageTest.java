@@ -11,7 +11,9 @@ import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
 import io.queztl.node.appliance.UpdateFile;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.Soak;
 import io.queztl.testkit.TestCeph;
+import io.queztl.testkit.random.Seeds;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -430,10 +432,9 @@ class ApplianceImageTest {
     }
 
     @Test
+    @Soak
     void powerCutsDuringAnUpdate_loseNothing() throws Exception {
-        long seed = Long.getLong("queztl.test.seed", System.nanoTime());
-        System.out.println("seed " + seed);
-        Random random = new Random(seed);
+        Random random = new Random(Seeds.seed("ApplianceImageTest"));
         String update = update(2);
         Machine machine = seeded();
         String sum = keep(machine);

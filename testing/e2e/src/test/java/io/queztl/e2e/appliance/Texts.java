@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.awaitility.Awaitility;
 
 /** Waits for what other processes write. */
 final class Texts {
@@ -22,16 +23,13 @@ final class Texts {
 
     /** Returns the last group of a pattern, once a process has written it to a file. */
     static String await(Process writer, Path file, String pattern) throws Exception {
-        long end = System.nanoTime() + PATIENCE.toNanos();
-        while (true) {
-            boolean hope = writer.isAlive() && System.nanoTime() - end < 0;
-            String text = read(file);
-            Matcher found = Pattern.compile(pattern).matcher(text);
-            if (found.find()) {
-                return found.group(found.groupCount());
-            }
-            assertThat(hope).as("'%s' in %s:%n%s", pattern, file, text).isTrue();
-            Thread.sleep(100);
-        }
+        Pattern wanted = Pattern.compile(pattern);
+        Awaitility.await("'%s' in %s".formatted(pattern, file))
+                .atMost(PATIENCE)
+                .until(() -> !writer.isAlive() || wanted.matcher(read(file)).find());
+        String text = read(file);
+        Matcher found = wanted.matcher(text);
+        assertThat(found.find()).as("'%s' in %s:%n%s", pattern, file, text).isTrue();
+        return found.group(found.groupCount());
     }
 }

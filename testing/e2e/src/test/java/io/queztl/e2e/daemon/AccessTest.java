@@ -58,7 +58,7 @@ class AccessTest {
     void start(@TempDir Path shared) throws Exception {
         folder = shared;
         own = new OwnFolders(folder);
-        owner = Api.ofWebConsole(own.done("web").strip());
+        owner = RunningDaemon.start(own).api();
         for (String role : ROLES.subList(1, ROLES.size())) {
             secrets.put(role, owner.newToken(role, role));
         }

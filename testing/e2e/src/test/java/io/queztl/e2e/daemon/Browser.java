@@ -18,11 +18,12 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import org.awaitility.Awaitility;
+import org.awaitility.core.ConditionTimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /** Chromium without a screen, driven by its own protocol (DevTools). */
 public final class Browser implements AutoCloseable {
-    private static final int TRIES = 600;
 
     private final Process process;
     private final WebSocket socket;
@@ -83,24 +84,26 @@ public final class Browser implements AutoCloseable {
                         .redirectOutput(folder.resolve("chromium.log").toFile())
                         .start();
         Path port = profile.resolve("DevToolsActivePort");
-        for (int i = 0; i < TRIES && process.isAlive(); i++) {
-            List<String> words = Files.exists(port) ? Files.readAllLines(port) : List.of();
-            if (words.size() == 2) {
-                BlockingQueue<String> answers = new LinkedBlockingQueue<>();
-                WebSocket socket =
-                        HttpClient.newHttpClient()
-                                .newWebSocketBuilder()
-                                .buildAsync(
-                                        URI.create(
-                                                "ws://127.0.0.1:%s%s"
-                                                        .formatted(words.get(0), words.get(1))),
-                                        new Listener(answers))
-                                .join();
-                return new Browser(process, socket, answers);
-            }
-            TimeUnit.MILLISECONDS.sleep(100);
-        }
-        throw new IllegalStateException(Files.readString(folder.resolve("chromium.log")));
+        List<String> words =
+                Awaitility.await("Chromium's start")
+                        .failFast("see chromium.log", () -> !process.isAlive())
+                        .until(
+                                () ->
+                                        Files.exists(port)
+                                                ? Files.readAllLines(port)
+                                                : List.<String>of(),
+                                lines -> lines.size() == 2);
+        BlockingQueue<String> answers = new LinkedBlockingQueue<>();
+        WebSocket socket =
+                HttpClient.newHttpClient()
+                        .newWebSocketBuilder()
+                        .buildAsync(
+                                URI.create(
+                                        "ws://127.0.0.1:%s%s"
+                                                .formatted(words.get(0), words.get(1))),
+                                new Listener(answers))
+                        .join();
+        return new Browser(process, socket, answers);
     }
 
     /** Puts whole messages into a queue. */
@@ -172,19 +175,18 @@ public final class Browser implements AutoCloseable {
     /** Waits until an expression is true. */
     public void await(String expression) throws Exception {
         try {
-            poll(expression);
-        } catch (InterruptedException e) {
+            Awaitility.await()
+                    .until(() ->
+                            value(
+                                            "(() => { try { return "
+                                                    + expression
+                                                    + "; } catch { return false; } })()")
+                                    .equals("true"));
+        } catch (ConditionTimeoutException e) {
             throw new AssertionError(
                     "never true: %s; the page shows:%n%s"
                             .formatted(expression, value("document.body.innerText")),
                     e);
-        }
-    }
-
-    private void poll(String expression) throws Exception {
-        while (!value("(() => { try { return " + expression + "; } catch { return false; } })()")
-                .equals("true")) {
-            TimeUnit.MILLISECONDS.sleep(100);
         }
     }
 

@@ -3,16 +3,16 @@ package io.queztl.e2e.daemon;
 import static io.queztl.e2e.support.RawHttp.ask;
 import static io.queztl.e2e.support.RawHttp.request;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
-import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.RawHttp;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
+import java.net.URI;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -22,44 +22,26 @@ import org.junit.jupiter.api.Timeout;
 
 /** The daemon under slow clients and input past its limits. */
 @Timeout(600)
-class DaemonLimitsTest extends OwnFoldersFixture {
+class DaemonLimitsTest extends DaemonFixture {
     private static final int CONNECTIONS = 1024;
 
     private final List<SocketChannel> held = new ArrayList<>();
-    private Process daemon;
-    private Path log;
+
     private SocketAddress rest;
     private SocketAddress docker;
     private SocketAddress tcp;
     private String token;
 
     @BeforeEach
-    void start() throws Exception {
-        log = folder.resolve("log");
-        daemon =
-                own.builder("daemon", "--listen=127.0.0.1:0", "--log=json")
-                        .redirectError(log.toFile())
-                        .start();
-        while (!Files.readString(log).contains("http://")) {
-            assertThat(daemon.isAlive()).as(Files.readString(log)).isTrue();
-            Thread.sleep(50);
-        }
-        String port = Files.readString(log).replaceFirst("(?s).*http://127.0.0.1:(\\d+).*", "$1");
-        tcp = new InetSocketAddress("127.0.0.1", Integer.parseInt(port));
-        rest = UnixDomainSocketAddress.of(folder.resolve("queztl/queztld"));
-        docker = UnixDomainSocketAddress.of(folder.resolve("queztl/docker-engine"));
-        token =
-                "Authorization: Bearer "
-                        + Files.readString(folder.resolve("queztl/daemon/token")).strip();
+    void findListeners() throws Exception {
+        tcp = new InetSocketAddress("127.0.0.1", URI.create(daemon.address()).getPort());
+        rest = UnixDomainSocketAddress.of(file("queztld"));
+        docker = UnixDomainSocketAddress.of(file("docker-engine"));
+        token = "Authorization: Bearer " + daemon.token();
     }
 
     @AfterEach
-    void stop() throws Exception {
-        leave();
-        daemon.destroyForcibly().onExit().join();
-    }
-
-    private void leave() throws Exception {
+    void leave() throws Exception {
         for (SocketChannel each : held) {
             each.close();
         }
@@ -71,11 +53,9 @@ class DaemonLimitsTest extends OwnFoldersFixture {
         assertThat(ask(server, request)).startsWith("HTTP/1.1 " + status).contains(words);
     }
 
-    private static void awaitStatus(SocketAddress server, String request, int status)
-            throws Exception {
-        while (!ask(server, request).startsWith("HTTP/1.1 " + status)) {
-            Thread.sleep(50);
-        }
+    private static void awaitStatus(SocketAddress server, String request, int status) {
+        await("status " + status)
+                .until(() -> ask(server, request).startsWith("HTTP/1.1 " + status));
     }
 
     /** Begins as many requests as the listener serves, each with half a body. */
@@ -110,18 +90,23 @@ class DaemonLimitsTest extends OwnFoldersFixture {
 
         fill(docker, "/containers/create");
         // A ping can take the last place from one of those requests, which is then refused.
-        while (!ask(docker, request("GET /_ping", "")).startsWith("HTTP/1.1 503")) {
-            held.add(
-                    RawHttp.open(
-                            docker,
-                            request("POST /containers/create", "{}").replaceFirst("[}]$", "")));
-            assertThat(held).hasSizeLessThan(CONNECTIONS + 100);
-            Thread.sleep(50);
-        }
+        await("a full listener")
+                .until(() -> {
+                    if (ask(docker, request("GET /_ping", "")).startsWith("HTTP/1.1 503")) {
+                        return true;
+                    }
+                    held.add(
+                            RawHttp.open(
+                                    docker,
+                                    request("POST /containers/create", "{}")
+                                            .replaceFirst("[}]$", "")));
+                    assertThat(held).hasSizeLessThan(CONNECTIONS + 100);
+                    return false;
+                });
         assertAnswer(rest, request("GET /v1/vms", ""), 200, "[]");
         leave();
         awaitStatus(docker, request("GET /_ping", ""), 200);
-        assertThat(log).content().doesNotContain("status 500");
+        assertThat(daemon.log()).doesNotContain("status 500");
     }
 
     @Test
@@ -185,14 +170,15 @@ class DaemonLimitsTest extends OwnFoldersFixture {
                 request("POST /v1/vms", new String(utf16, StandardCharsets.ISO_8859_1)),
                 201,
                 "1610612736");
-        assertThat(log).content().doesNotContain("status 500");
+        assertThat(daemon.log()).doesNotContain("status 500");
     }
 
     @Test
+    @OwnDaemon(options = "--log=json")
     void status500_isLogged() throws Exception {
         Files.writeString(folder.resolve("queztl/volumes"), "a file in place of the folder");
         assertAnswer(docker, request("POST /volumes/create", "{\"Name\":\"a\"}"), 500, "message");
-        assertThat(Files.readAllLines(log))
+        assertThat(daemon.log().lines())
                 .allMatch(line -> line.startsWith("{"))
                 .anyMatch(line -> line.contains("POST /volumes/create failed with status 500"));
     }

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.e2e.support.AtOnce;
 import io.queztl.e2e.support.Held;
-import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.TinyKernel;
 import io.queztl.testkit.LongTest;
 import java.io.IOException;
@@ -15,33 +14,20 @@ import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Many requests at once, and a daemon that is killed in the middle of them. */
 @Timeout(3600)
 @LongTest
-class DaemonLoadTest extends OwnFoldersFixture {
+@OwnDaemon
+class DaemonLoadTest extends DaemonFixture {
     private static final int REQUESTS = 200;
     private static final int AT_ONCE = 20;
     private static final int KILLS = 10;
 
     /** What the daemon may keep of a VM for a while: the last thousand tasks are remembered. */
     private static final long KEPT_BYTES = 20_000;
-
-    private RunningDaemon daemon;
-
-    @BeforeEach
-    void start() throws Exception {
-        daemon = RunningDaemon.start(own);
-    }
-
-    @AfterEach
-    void endDaemon() {
-        daemon.kill();
-    }
 
     private String body(boolean starts) throws Exception {
         String kernel = "--kernel=" + TinyKernel.LOOP.write(folder);
@@ -67,8 +53,15 @@ class DaemonLoadTest extends OwnFoldersFixture {
         AtOnce.run(AT_ONCE, REQUESTS, work);
         Held.by(daemon.pid()).checkBeside(before, REQUESTS * KEPT_BYTES, AT_ONCE);
         assertThat(api.done("GET", "/v1/vms?all=true").isEmpty()).isTrue();
-        assertThat(ProcessHandle.current().descendants().filter(ProcessHandle::isAlive).count())
-                .isEqualTo(1); // the daemon
+        assertThat(
+                        daemon.process()
+                                .descendants()
+                                .filter(each ->
+                                        !RunningDaemon.isStandby(each)
+                                                && each.parent()
+                                                        .filter(RunningDaemon::isStandby)
+                                                        .isEmpty()))
+                .isEmpty();
         try (Stream<Path> left = Files.list(folder.resolve("queztl/vms"))) {
             assertThat(left.map(each -> each.getFileName().toString()))
                     .noneMatch(name -> name.matches("[0-9a-f]{64}|\\.new-.*|\\.old-.*"));

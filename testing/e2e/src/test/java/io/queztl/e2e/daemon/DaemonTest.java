@@ -1,10 +1,10 @@
 package io.queztl.e2e.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.OwnFolders;
-import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.TinyKernel;
 import io.queztl.testkit.LongTest;
 import java.net.Socket;
@@ -14,8 +14,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -23,7 +21,7 @@ import tools.jackson.databind.JsonNode;
 
 /** The daemon, and VMs that it starts and that know nothing of it. */
 @Timeout(900)
-class DaemonTest extends OwnFoldersFixture {
+class DaemonTest extends DaemonFixture {
     /** Status; method; path; body; what the sentence has. */
     private static final String WRONG =
             """
@@ -32,7 +30,7 @@ class DaemonTest extends OwnFoldersFixture {
             404 | GET    | /v1/vms/none         |                         | 'none'
             400 | GET    | /v1/vms/..%2f..%2fx  |                         | separator
             404 | POST   | /v1/vms/none/start   |                         | 'none'
-            404 | GET    | /v1/tasks/7          |                         | '7'
+            404 | GET    | /v1/tasks/777777     |                         | '777777'
             404 | DELETE | /v1/images/a/b:1     |                         | a/b
             400 | POST   | /v1/vms              | {"cpus":                | JSON
             400 | POST   | /v1/vms              | []                      | object
@@ -48,18 +46,11 @@ class DaemonTest extends OwnFoldersFixture {
             400 | POST   | /v1/images           | {}                      | 'image'
             """;
 
-    private RunningDaemon daemon;
     private Api api;
 
     @BeforeEach
-    void start() throws Exception {
-        daemon = RunningDaemon.start(own);
+    void connect() throws Exception {
         api = daemon.api();
-    }
-
-    @AfterEach
-    void endDaemon() {
-        daemon.kill();
     }
 
     /** A VM of a few bytes, for the API. */
@@ -71,6 +62,7 @@ class DaemonTest extends OwnFoldersFixture {
 
     @Test
     @Journey("the REST API")
+    @OwnDaemon
     void vm_livesAsLongAsItIsWanted() throws Exception {
         JsonNode made = api.done("POST", "/v1/vms?wait=600", vm("a", TinyKernel.HALT, ""));
         assertThat(made.path("state").asString()).isEqualTo("done");
@@ -96,7 +88,7 @@ class DaemonTest extends OwnFoldersFixture {
         // A daemon that is killed takes nothing with it, and the next one knows all.
         daemon.kill();
         assertThat(own.done("ps", "-q")).isEqualTo("a\n");
-        start();
+        api = RunningDaemon.start(own).api();
         assertThat(api.done("GET", "/v1/vms/a").path("state").asString()).isEqualTo("running");
 
         api.done("POST", "/v1/vms/a/stop?timeout=0&wait=600");
@@ -177,27 +169,27 @@ class DaemonTest extends OwnFoldersFixture {
 
     @Test
     void vmThatIsToRunAlways_isStartedAgain() throws Exception {
-        String body = vm("a", TinyKernel.POWER_OFF, "\"restart\":\"always\",");
+        String body = vm("phoenix", TinyKernel.POWER_OFF, "\"restart\":\"always\",");
         api.done("POST", "/v1/vms?wait=600", body);
-        String events;
-        do {
-            TimeUnit.MILLISECONDS.sleep(500);
-            events = own.done("events", "--no-follow");
-        } while (events.split(" start ", -1).length < 4);
-        api.done("PATCH", "/v1/vms/a", "{\"restart\":\"no\"}");
-        assertThat(events).contains("end     a  status 0");
+        await("three starts")
+                .until(() ->
+                        new Laptop(own.folder())
+                                        .done("events --no-follow")
+                                        .split(" start +phoenix", -1)
+                                        .length
+                                > 3);
+        api.done("PATCH", "/v1/vms/phoenix", "{\"restart\":\"no\"}");
+        assertThat(own.done("events", "--no-follow")).contains("end     phoenix  status 0");
     }
 
     /** As when its user has logged out. */
     @Test
     @LongTest
     void daemonWhoseSocketIsGone_ends() throws Exception {
-        OwnFolders other = new OwnFolders(Files.createDirectory(folder.resolve("other")));
-        Process process = other.builder("daemon").redirectErrorStream(true).start();
-        String said = process.inputReader().readLine();
-        Files.delete(other.folder().resolve("queztl/queztld"));
-        assertThat(process.waitFor()).isZero();
-        assertThat(said).contains(other.folder() + "/queztl/queztld");
+        RunningDaemon other = RunningDaemon.start(new OwnFolders(folder).builder("daemon"), folder);
+        Files.delete(folder.resolve("queztl/queztld"));
+        assertThat(other.process().waitFor()).isZero();
+        assertThat(other.log().lines()).first().asString().contains(folder + "/queztl/queztld");
     }
 
     @Test
@@ -227,7 +219,7 @@ class DaemonTest extends OwnFoldersFixture {
         HttpResponse<String> form =
                 api.ask("POST", "/v1/vms", "{}", Map.of("Content-Type", "text/plain"));
         assertThat(form.statusCode()).isEqualTo(415);
-        assertThat(Files.getPosixFilePermissions(folder.resolve("queztl/queztld"))).hasSize(2);
+        assertThat(Files.getPosixFilePermissions(file("queztld"))).hasSize(2);
         own.refused(2, "--tls-cert", "daemon", "--listen", "0.0.0.0:0");
         own.refused(12, "running already", "daemon");
     }

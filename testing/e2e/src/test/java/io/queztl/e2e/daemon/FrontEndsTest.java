@@ -8,14 +8,11 @@ import io.queztl.api.Node;
 import io.queztl.api.VmInfo;
 import io.queztl.api.control.Operation;
 import io.queztl.api.spec.VmSpec;
-import io.queztl.base.files.Home;
-import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.SharedImage;
 import io.queztl.node.LocalNode;
 import java.io.OutputStream;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -25,7 +22,7 @@ import tools.jackson.databind.json.JsonMapper;
 
 /** The same steps through each front end leave the same state, which all front ends can see. */
 @Timeout(1200)
-class FrontEndsTest extends OwnFoldersFixture {
+class FrontEndsTest extends DaemonFixture {
     /** Its exit status shows that a stop has reached it. */
     private static final List<String> COMMAND =
             List.of(
@@ -93,31 +90,26 @@ class FrontEndsTest extends OwnFoldersFixture {
     @ParameterizedTest
     @ValueSource(strings = {"command line", "REST", "Docker", "library"})
     void lifeCycle_hasTheSameResults(String name) throws Exception {
-        Map<String, String> environment = own.builder().environment();
-        Node node = new LocalNode(new Home(Map.copyOf(environment)));
+        Node node = new LocalNode(home());
         String image = SharedImage.name();
-        RunningDaemon daemon = RunningDaemon.start(own);
-        try {
+        if (!SharedImage.isStored()) {
             own.done("pull", image);
-            FrontEnd.Docker docker =
-                    new FrontEnd.Docker(folder.resolve("queztl/docker-engine"), node);
-            FrontEnd front =
-                    switch (name) {
-                        case "command line" -> new FrontEnd.CommandLine(own);
-                        case "REST" -> new FrontEnd.Rest(daemon.api());
-                        case "Docker" -> docker;
-                        default -> new FrontEnd.Library(VmHost.of(environment));
-                    };
-            for (Step step : steps(image, node)) {
-                step.action().run(front);
-                assertLinesMatch(step.expected(), state(node), step.name());
-                List<String> vms =
-                        node.list(true).stream().map(vm -> vm.name() + " " + vm.active()).toList();
-                assertThat(seenByDocker(docker)).as(step.name()).hasSameElementsAs(vms);
-                assertThat(seenByRest(daemon.api())).as(step.name()).hasSameElementsAs(vms);
-            }
-        } finally {
-            daemon.kill();
+        }
+        FrontEnd.Docker docker = new FrontEnd.Docker(file("docker-engine"), node);
+        FrontEnd front =
+                switch (name) {
+                    case "command line" -> new FrontEnd.CommandLine(own);
+                    case "REST" -> new FrontEnd.Rest(daemon.api());
+                    case "Docker" -> docker;
+                    default -> new FrontEnd.Library(VmHost.of(home().environment()));
+                };
+        for (Step step : steps(image, node)) {
+            step.action().run(front);
+            assertLinesMatch(step.expected(), state(node), step.name());
+            List<String> vms =
+                    node.list(true).stream().map(vm -> vm.name() + " " + vm.active()).toList();
+            assertThat(seenByDocker(docker)).as(step.name()).hasSameElementsAs(vms);
+            assertThat(seenByRest(daemon.api())).as(step.name()).hasSameElementsAs(vms);
         }
     }
 

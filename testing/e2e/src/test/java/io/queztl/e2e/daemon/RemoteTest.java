@@ -2,12 +2,14 @@ package io.queztl.e2e.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.ForkOptions;
 import io.queztl.api.Node;
 import io.queztl.api.StreamRequest;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.VmStream;
+import io.queztl.e2e.support.Loopback;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.Queztl;
@@ -15,7 +17,6 @@ import io.queztl.e2e.support.TinyKernel;
 import io.queztl.e2e.support.Tool;
 import io.queztl.node.Nodes;
 import io.queztl.store.access.RecordFolder;
-import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -31,14 +32,10 @@ import org.junit.jupiter.api.Timeout;
 class RemoteTest extends OwnFoldersFixture {
     @Test
     void laptop_worksWithinItsRole() throws Exception {
-        BufferedReader log =
-                own.builder("daemon", "--listen", "127.0.0.1:0", "--tls").start().errorReader();
         String address =
-                log.lines()
-                        .filter(line -> line.contains("https://"))
-                        .findFirst()
-                        .orElseThrow()
-                        .replaceFirst(".*https://([^/]*)/.*", "$1");
+                RunningDaemon.start(RunningDaemon.command(own, "--tls"), folder)
+                        .address()
+                        .replace("https://", "");
         Laptop node = new Laptop(folder);
         Laptop laptop = new Laptop(Files.createDirectory(folder.resolve("laptop")));
         String pinned = address + " --fingerprint " + node.done("daemon --fingerprint");
@@ -64,7 +61,7 @@ class RemoteTest extends OwnFoldersFixture {
         takeNames(laptop);
 
         // Founding a cluster keeps the tokens, and revoking one ends its streams.
-        laptop.done("--remote admin cluster init --name a --address " + ownAddress());
+        laptop.done("--remote admin cluster init --name a --address " + Loopback.subnet() + 1);
         try (VmStream stream =
                 Nodes.of(laptop.home().withRemote("viewer"))
                         .open("web", new StreamRequest.Logs(null, true))) {
@@ -215,22 +212,15 @@ class RemoteTest extends OwnFoldersFixture {
     private void restoreTheTokens(Laptop laptop) throws Exception {
         Laptop node = new Laptop(folder);
         laptop.done("--remote admin rm -f web");
-        while (!RecordFolder.tokens(node.home()).keys().isEmpty()) {
-            Thread.sleep(50);
-        }
+        await("the tokens' move into the cluster")
+                .until(() -> RecordFolder.tokens(node.home()).keys().isEmpty());
         Path place = folder.resolve("backups");
         String backup = laptop.done("--remote admin backup create --cluster --to " + place);
         node.done("cluster leave --force");
-        node.done("cluster init --name b --address " + ownAddress());
+        node.done("cluster init --name b --address " + Loopback.subnet() + 1);
         laptop.refused(16, "wrong token", "--remote admin ps");
         node.done("backup restore " + backup + " --from " + place);
         laptop.refused(16, "was revoked", "--remote viewer ps");
         assertThat(laptop.done("--remote admin cluster drain b")).contains("b is drained");
-    }
-
-    /** A member has several ports, so it gets a loopback address that no other test uses. */
-    private static String ownAddress() {
-        Random random = new Random();
-        return "127.55.%d.%d".formatted(random.nextInt(256), random.nextInt(1, 255));
     }
 }

@@ -1,8 +1,8 @@
 package io.queztl.e2e.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
-import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.testkit.LongTest;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
@@ -10,7 +10,6 @@ import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Map;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -18,19 +17,13 @@ import tools.jackson.databind.JsonNode;
 
 /** REST's routes for networks, volumes, updates, health checks and clones. */
 @Timeout(900)
-class RestResourcesTest extends OwnFoldersFixture {
-    private RunningDaemon daemon;
+class RestResourcesTest extends DaemonFixture {
+
     private Api api;
 
     @BeforeEach
-    void start() throws Exception {
-        daemon = RunningDaemon.start(own);
+    void connect() throws Exception {
         api = daemon.api();
-    }
-
-    @AfterEach
-    void endDaemon() {
-        daemon.kill();
     }
 
     private JsonNode post(String path, String body) throws Exception {
@@ -52,11 +45,10 @@ class RestResourcesTest extends OwnFoldersFixture {
         return result.path("output").asString();
     }
 
-    private void awaitHealth(String vm, String health) throws Exception {
-        while (!vm(vm).path("health").asString("").equals(health)) {
-            assertThat(vm(vm).path("state").asString()).isEqualTo("running");
-            Thread.sleep(100);
-        }
+    private void awaitHealth(String vm, String health) {
+        await("the state " + health)
+                .failFast(() -> assertThat(vm(vm).path("state").asString()).isEqualTo("running"))
+                .until(() -> vm(vm).path("health").asString("").equals(health));
     }
 
     @Test
@@ -146,13 +138,17 @@ class RestResourcesTest extends OwnFoldersFixture {
         api.done("DELETE", "/v1/networks/lab");
         assertThat(api.ask("GET", "/metrics", null, Map.of()).body())
                 .contains("queztl_vms{state=\"running\"} 1", "queztl_vm_network_bytes_total");
+        String id = vm("a").path("id").asString();
         api.done("DELETE", "/v1/vms/a?force=true");
 
         try (Socket events = api.connect("/v1/events?all=true")) {
             BufferedReader lines =
                     new BufferedReader(
                             new InputStreamReader(events.getInputStream(), StandardCharsets.UTF_8));
-            assertThat(lines.lines().takeWhile(line -> !line.contains("\"remove\"")))
+            assertThat(
+                            lines.lines()
+                                    .filter(line -> line.contains(id))
+                                    .takeWhile(line -> !line.contains("\"remove\"")))
                     .anyMatch(line -> line.matches("data: .*\"event\":\"healthy\".*"));
         }
     }

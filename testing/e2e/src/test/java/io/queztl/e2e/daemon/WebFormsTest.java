@@ -2,7 +2,6 @@ package io.queztl.e2e.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.TinyKernel;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -11,10 +10,10 @@ import org.junit.jupiter.api.Timeout;
 
 /** The web console's token, forms and small screens, in a browser. */
 @Timeout(900)
-class WebFormsTest extends OwnFoldersFixture {
+class WebFormsTest extends DaemonFixture {
     @Test
     void console_survivesALateTokenAMistakeAndAPhone() throws Exception {
-        String url = own.done("web").strip();
+        String url = daemon.webConsole();
         own.done(
                 "run",
                 "-d",

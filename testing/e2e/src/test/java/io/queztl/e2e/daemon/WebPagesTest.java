@@ -12,6 +12,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** A server's life in the web console, in a browser. It leaves pictures in {@code target}. */
 @LongTest
+@OwnDaemon
 @Timeout(900)
 class WebPagesTest extends DockerFixture {
     private static final String SHELL = "#shell .xterm-rows";
@@ -29,7 +30,7 @@ class WebPagesTest extends DockerFixture {
             visitOnAPhone(browser);
             stopAndEdit(browser);
             filterAndDelete(browser);
-            daemon.destroy();
+            daemon.process().destroy();
             browser.await("!document.getElementById('offline').hidden");
         }
     }

@@ -7,6 +7,7 @@ import io.queztl.VmHost;
 import io.queztl.api.spec.Restart;
 import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.json.Json;
+import io.queztl.e2e.support.Loopback;
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.store.vm.AsideStore;
 import io.queztl.store.vm.StoredVm;
@@ -21,7 +22,6 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -60,12 +60,8 @@ class WebRolesTest extends OwnFoldersFixture {
 
     @Test
     void eachRole_doesItsTasks_andIsOfferedNoOthers() throws Exception {
-        owner = Api.ofWebConsole(own.done("web").strip());
-        Random random = new Random();
-        new Laptop(folder)
-                .done(
-                        "cluster init --name a --address 127.56.%d.%d"
-                                .formatted(random.nextInt(256), random.nextInt(1, 255)));
+        owner = RunningDaemon.start(own).api();
+        new Laptop(folder).done("cluster init --name a --address " + Loopback.subnet() + 1);
         for (String role : ROLES) {
             secrets.put(role, owner.newToken(role, role));
         }

@@ -6,6 +6,7 @@ import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
+import io.queztl.testkit.Soak;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -65,7 +66,7 @@ class BuildOracleTest extends DockerFixture {
     }
 
     @Test
-    @LongTest
+    @Soak
     void fiveHundredDockerfiles_giveBuildahsImages() throws Exception {
         compare(IntStream.rangeClosed(1001, 1540).toArray());
         assertThat(540 - refused.get()).as("images compared").isGreaterThanOrEqualTo(500);
@@ -121,7 +122,7 @@ class BuildOracleTest extends DockerFixture {
                 }
             }
         }
-        docker("", "rmi", SMALL, SHELL);
+
         System.out.printf(
                 "%d cases: %d differ, %d refused by both, %d with the same text for both; rules: %s%n",
                 seeds.length, failures.size(), refused.get(), verbatim.get(), rules);

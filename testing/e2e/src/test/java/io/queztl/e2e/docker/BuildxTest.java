@@ -1,6 +1,7 @@
 package io.queztl.e2e.docker;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
@@ -116,9 +117,9 @@ class BuildxTest extends DockerFixture {
                 .doesNotContain(secret);
         assertThat(saved("secret:1").facts).doesNotContainKey("/run/secrets");
         Files.delete(folder.resolve("token"));
-        // The data and runtime folders, and the steps of the build cache. Disks are sparse.
+        // The folders of the test and the daemon, and the build cache. Disks are sparse.
         String search =
-                "tar -cSf - --warning=none \"$1\" $(find \"$2\" -name '*.qcow2' -mmin -10) | grep -acF -- \"$3\"";
+                "tar -cSf - --warning=none \"$1\" \"$4\" $(find \"$2\" -name '*.qcow2' -mmin -10) | grep -acF -- \"$3\"";
         Path steps = CacheFolder.of(new Home(System.getenv())).root().resolve("images/steps");
         assertThat(
                         Tool.result(
@@ -129,7 +130,8 @@ class BuildxTest extends DockerFixture {
                                                 "sh",
                                                 folder.toString(),
                                                 steps.toString(),
-                                                secret))
+                                                secret,
+                                                own.folder().toString()))
                                 .out())
                 .isEqualTo("0\n");
     }
@@ -142,14 +144,14 @@ class BuildxTest extends DockerFixture {
         Process build = builder("build", "--no-cache", "--secret", "id=HOME", ".").start();
         assertThat(build.errorReader().lines().anyMatch(line -> line.endsWith(" started")))
                 .isTrue();
-        Path secrets = folder.resolve("queztl/.build-secrets");
+        Path secrets = file(".build-secrets");
         assertThat(secrets).isDirectoryContaining("glob:**/step-*");
         build.descendants().forEach(ProcessHandle::destroyForcibly);
         build.destroyForcibly().waitFor();
-        while (!done("ps", "-aq").isEmpty()
-                || Tool.run("ls", secrets.toString()).contains("step-")) {
-            Thread.sleep(200);
-        }
+        await("the end of the build")
+                .until(() ->
+                        done("ps", "-aq").isEmpty()
+                                && !Tool.run("ls", secrets.toString()).contains("step-"));
     }
 
     @Test
@@ -200,7 +202,7 @@ class BuildxTest extends DockerFixture {
         write("files/deep/large", large);
         write("files/empty", "");
         Files.createSymbolicLink(context.resolve("files/link"), Path.of("deep/large"));
-        // Other tests build into the same image store meanwhile.
+
         String label = "exported=" + UUID.randomUUID();
         write("Dockerfile", "FROM scratch\nCOPY files /\nLABEL " + label + "\n");
         Path out = folder.resolve("out");

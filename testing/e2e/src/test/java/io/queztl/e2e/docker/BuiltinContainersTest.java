@@ -2,6 +2,7 @@ package io.queztl.e2e.docker;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.Queztl;
@@ -104,9 +105,7 @@ class BuiltinContainersTest extends DockerFixture {
             tests.getOutputStream().write(("label=" + label + "\n").getBytes(US_ASCII));
             assertThat(tests.getInputStream().readNBytes(4)).asString().isEqualTo("ACK\n");
         }
-        while (!newest("ps -aq -f name=" + ryuk).isEmpty()) {
-            Thread.sleep(100);
-        }
+        await("the end of Ryuk").until(() -> newest("ps -aq -f name=" + ryuk).isEmpty());
         assertThat(newest("ps -aq")).isEmpty();
     }
 
@@ -163,7 +162,10 @@ class BuiltinContainersTest extends DockerFixture {
                                         .split(" ", -1));
                 ssh.environment().put("SSH_ASKPASS", answer.toString());
                 ssh.environment().put("SSH_ASKPASS_REQUIRE", "force");
-                clients.add(ssh.start());
+                clients.add(
+                        ssh.redirectErrorStream(true)
+                                .redirectOutput(folder.resolve(port + ".log").toFile())
+                                .start());
                 String client =
                         "until (echo label=%s; sleep 1) | busybox nc host.testcontainers.internal %d | grep ACK; do :; done"
                                 .formatted(LABEL, port);

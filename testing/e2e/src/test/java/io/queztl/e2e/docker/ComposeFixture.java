@@ -1,59 +1,47 @@
 package io.queztl.e2e.docker;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
-import io.queztl.base.process.ProcessText;
-import io.queztl.base.process.QueztlProgram;
+import io.queztl.e2e.daemon.DaemonFixture;
 import io.queztl.e2e.support.Launcher;
-import io.queztl.e2e.support.OwnFolders;
-import io.queztl.e2e.support.SharedCache;
 import io.queztl.e2e.support.Tool;
 import io.queztl.testkit.Prerequisites;
-import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.AfterAll;
+import org.awaitility.core.ThrowingRunnable;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.TestInstance;
-import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.BeforeEach;
 
 /**
- * One engine with its own image store for the projects in {@code testing/e2e/compose}. After each
- * test, its project is taken down and must have left nothing.
+ * The images for the projects in {@code testing/e2e/compose}. After each test, its project is taken
+ * down and must have left nothing.
  */
-@TestInstance(TestInstance.Lifecycle.PER_CLASS)
-public abstract class ComposeFixture {
+public abstract class ComposeFixture extends DaemonFixture {
     private static final Path PROJECTS = Launcher.ROOT.resolve("testing/e2e/compose");
-    private static final Duration PATIENCE = Duration.ofMinutes(3);
 
     /** The copy of the current project. */
     Path project = PROJECTS.resolve("images");
 
-    private Path folder = Path.of("");
-    private String host = "";
-    private List<String> tracesBefore = List.of();
+    private List<String> imagesBefore = List.of();
 
-    @BeforeAll
-    void startEngine(@TempDir Path temporary) throws Exception {
-        folder = temporary;
+    @BeforeEach
+    void buildImages() throws Exception {
         DockerPlugins.install(folder);
-        Path cache = folder.resolve("cache");
-        for (String kernel : List.of("debian", "debian-generic")) {
-            SharedCache.folder(kernel, cache);
+        if (Tool.run(docker("images", "-q", "debian:12")).isEmpty()) {
+            Tool.run(docker("import", debian().toString(), "debian:12"));
+            compose("build");
+            keepImagesForClass();
         }
-        SharedCache.warmStarts(cache);
-        ProcessBuilder engine = new OwnFolders(folder).builder("docker");
-        engine.environment().put("XDG_CACHE_HOME", cache.toString());
-        host = Tool.result(engine).out().strip();
-        assertThat(host).startsWith("unix://" + folder);
-        Tool.run(docker("import", debian().toString(), "debian:12"));
-        compose("build");
+        imagesBefore = images();
+    }
+
+    private List<String> images() throws Exception {
+        return Tool.run(docker("images", "-aq")).lines().toList();
     }
 
     /** Returns the archive of Debian that the projects' images are made from. */
@@ -81,14 +69,9 @@ public abstract class ComposeFixture {
         return archive;
     }
 
-    @AfterAll
-    void stopEngine() {
-        OwnFolders.endProcesses(folder);
-    }
-
     /** Copies a project, since tests edit its sources, and brings it up. */
     void up(String name, String... options) throws Exception {
-        tracesBefore = traces();
+
         project = folder.resolve(name);
         Tool.run("cp", "-r", PROJECTS.resolve(name).toString(), project.toString());
         compose("up -d", options);
@@ -96,51 +79,17 @@ public abstract class ComposeFixture {
 
     @AfterEach
     void down() throws Exception {
-        compose("down --volumes --rmi local");
-        eventually(() ->
-                assertThat(traces()).filteredOn(trace -> !tracesBefore.contains(trace)).isEmpty());
-        assertThat(traces()).containsAll(tracesBefore);
-    }
-
-    /**
-     * The engine's objects, the entries of its data and runtime folders, and its VMs' processes.
-     */
-    private List<String> traces() throws Exception {
-        List<String> all = new ArrayList<>();
-        for (String list : List.of("ps -aq", "volume ls -q", "network ls -q", "images -aq")) {
-            Tool.run(docker(list.split(" "))).lines().forEach(id -> all.add(list + ": " + id));
-        }
-        // Each store creates its folder and its lock on first use; the events are a log.
-        Tool.run("find", folder.resolve("queztl").toString(), "-maxdepth", "3", "-printf", "%P\\n")
-                .lines()
-                .filter(path ->
-                        !path.matches(
-                                "(vms|volumes|networks|\\.build-secrets)(/(names|events|\\.?lock))?"))
-                .forEach(all::add);
-        ProcessHandle.allProcesses()
-                .filter(each ->
-                        folder.toString()
-                                .equals(ProcessText.environment(each).get("XDG_RUNTIME_DIR")))
-                .filter(each -> each.info().commandLine().orElse("").contains("RunnerEntry"))
-                .filter(each -> !isUnusedStandby(each))
-                .forEach(each -> all.add("process " + each.pid()));
-        return all;
-    }
-
-    /** A standby runner that gets a VM sends its standard error to that VM's log. */
-    private static boolean isUnusedStandby(ProcessHandle runner) {
-        try {
-            return ProcessText.commandLine(runner).contains("-D" + QueztlProgram.STANDBY + "=START")
-                    && Files.readSymbolicLink(Path.of("/proc/" + runner.pid() + "/fd/2"))
-                            .equals(Path.of("/dev/null"));
-        } catch (IOException e) {
-            return true; // it has ended
+        if (project.startsWith(folder)) {
+            compose("down --volumes --rmi local");
+            await("the project's end").untilAsserted(() -> assertThat(traces()).isEmpty());
+            assertThat(images()).hasSameElementsAs(imagesBefore);
         }
     }
 
     /** Docker's client in the project's folder, with its default builder. */
     ProcessBuilder docker(String... arguments) throws Exception {
-        ProcessBuilder builder = DockerFixture.client(host, folder, arguments);
+        ProcessBuilder builder =
+                DockerFixture.client("unix://" + file("docker-engine"), folder, arguments);
         builder.environment().remove("DOCKER_BUILDKIT");
         return builder.directory(project.toFile());
     }
@@ -164,25 +113,8 @@ public abstract class ComposeFixture {
         Files.writeString(path, Files.readString(path).replace(old, replacement));
     }
 
-    /** Assertions that may fail for a while. */
-    @FunctionalInterface
-    interface Check {
-        void run() throws Exception;
-    }
-
-    /** Repeats a check until it passes. */
-    void eventually(Check check) throws Exception {
-        long start = System.nanoTime();
-        while (true) {
-            try {
-                check.run();
-                return;
-            } catch (AssertionError e) {
-                if (System.nanoTime() - start > PATIENCE.toNanos()) {
-                    throw new AssertionError(e.getMessage() + "\n" + compose("logs --tail 20"), e);
-                }
-                Thread.sleep(1000);
-            }
-        }
+    /** Repeats a check until it passes; less often than usual, since each starts Compose. */
+    static void eventually(ThrowingRunnable check) {
+        await("the project").pollInterval(Duration.ofMillis(500)).untilAsserted(check);
     }
 }

@@ -47,6 +47,7 @@ class ComposeProjectsTest extends ComposeFixture {
     @Test
     @LongTest
     void cacheMount_keepsObjectsForTheNextBuild() throws Exception {
+        Tool.run(docker("builder", "prune", "-f")); // the steps and objects of an earlier run
         up("cache-mounts");
         awaitLog("Hello, user 10001");
         edit("src/greeting.c", "Hello", "Welcome");

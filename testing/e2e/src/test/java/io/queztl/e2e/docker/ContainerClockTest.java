@@ -1,6 +1,7 @@
 package io.queztl.e2e.docker;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -40,9 +41,7 @@ class ContainerClockTest extends DockerFixture {
         Files.createFile(folder.resolve("b/go" + round));
         resumption.run();
         Path seen = folder.resolve("b/seen" + round);
-        while (Files.notExists(seen)) {
-            Thread.sleep(20);
-        }
+        await("the clocks").until(() -> Files.exists(seen));
         String[] words = Files.readString(seen).strip().split(" ", 2);
         Clocks clocks = new Clocks(Double.parseDouble(words[0]), Double.parseDouble(words[1]));
         assertThat(clocks.date)

@@ -8,7 +8,6 @@ import io.queztl.linux.UsableMemory;
 import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Instant;
 import org.junit.jupiter.api.Test;
 
 /** What a container gets of the host, with and without limits. */
@@ -77,10 +76,7 @@ class ContainerSizeTest extends DockerFixture {
                                 "{{.State.Running}} {{.State.OOMKilled}} {{.HostConfig.Memory}}",
                                 "box"))
                 .isEqualTo("true true 67108864\n");
-        // The client would round a duration such as 0s down to a whole second, before the event.
-        String until = "--until=" + Instant.now().plusSeconds(1);
-        assertThat(done("events", "--since=1h", until, "--format={{.Action}}").lines())
-                .contains("oom");
+        assertThat(events("--format={{.Action}}")).contains("oom");
         done("rm", "-f", "box");
     }
 

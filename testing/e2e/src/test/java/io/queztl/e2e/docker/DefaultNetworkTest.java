@@ -21,7 +21,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /** Web servers in the default network and in one with IPv6, and their clients. */
@@ -151,7 +150,7 @@ class DefaultNetworkTest extends DockerFixture {
 
     @Test
     void containerBeyondTheNetworksLimit_runsWithoutAnAddressThere() throws Exception {
-        Home home = new Home(Map.copyOf(own.builder().environment()));
+        Home home = home();
         Path ports = NetworkFolders.of(home).folder(NetworkInfo.DEFAULT);
         done("run", "--rm", image, "sh", "-c", ":");
         List<ServerSocketChannel> members = new ArrayList<>();
@@ -167,7 +166,9 @@ class DefaultNetworkTest extends DockerFixture {
                     .isEmpty();
         } finally {
             for (ServerSocketChannel member : members) {
+                Path socket = ((UnixDomainSocketAddress) member.getLocalAddress()).getPath();
                 member.close();
+                Files.deleteIfExists(socket);
             }
         }
     }

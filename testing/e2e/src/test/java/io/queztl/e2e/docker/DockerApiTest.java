@@ -1,6 +1,7 @@
 package io.queztl.e2e.docker;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.base.json.Json;
 import io.queztl.e2e.support.Queztl;
@@ -14,7 +15,6 @@ import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -276,21 +276,17 @@ class DockerApiTest extends DockerFixture {
                 .asString()
                 .startsWith("WARNING: --log-driver syslog");
         assertThat(done("volume", "ls", "-q")).isEmpty();
-        String until = Instant.now().plusSeconds(1).toString();
-        assertThat(
-                        done(
-                                        "events",
-                                        "--since",
-                                        "0",
-                                        "--until",
-                                        until,
-                                        "--filter",
-                                        "label=of=test",
-                                        "--format",
-                                        "{{.Action}} {{.Actor.Attributes.image}}")
-                                .lines())
-                .containsExactly(
-                        "create " + image, "start " + image, "die " + image, "destroy " + image);
+        await("the container's events")
+                .untilAsserted(() ->
+                        assertThat(
+                                        events(
+                                                "--filter=label=of=test",
+                                                "--format={{.Action}} {{.Actor.Attributes.image}}"))
+                                .containsExactly(
+                                        "create " + image,
+                                        "start " + image,
+                                        "die " + image,
+                                        "destroy " + image));
     }
 
     @Test
@@ -306,18 +302,17 @@ class DockerApiTest extends DockerFixture {
                 image,
                 "/bin/busybox",
                 "false");
-        List<String> seen = new ArrayList<>(List.of(""));
-        while (!seen.getLast().startsWith("exited")) {
-            seen.add(inspect("c", "{{.State.Status}} {{.RestartCount}}"));
-            TimeUnit.MILLISECONDS.sleep(200);
-        }
-        assertThat(seen.getLast()).isEqualTo("exited 1");
+        assertThat(
+                        await("the last exit")
+                                .until(
+                                        () -> inspect("c", "{{.State.Status}} {{.RestartCount}}"),
+                                        state -> state.startsWith("exited")))
+                .isEqualTo("exited 1");
 
         done("update", "--restart", "always", "c");
-        while (!ask("DELETE /containers/c", "").contains("container is restarting")) {
-            assertThat(inspect("c", "{{.State.Running}}")).isEqualTo("true");
-            TimeUnit.MILLISECONDS.sleep(50);
-        }
+        await("a restart")
+                .failFast(() -> assertThat(inspect("c", "{{.State.Running}}")).isEqualTo("true"))
+                .until(() -> ask("DELETE /containers/c", "").contains("container is restarting"));
         done("stop", "c");
         assertThat(inspect("c", "{{.State.Status}}")).isEqualTo("exited");
         done("rm", "c");

@@ -17,6 +17,7 @@ import org.junit.jupiter.api.Timeout;
 class DockerEngineTest extends DockerFixture {
     @Test
     void compressedArchive_isLoaded() throws Exception {
+        useOwnImage();
         Path saved = folder.resolve("image.tar");
         Path compressed = folder.resolve("image.tar.gz");
         done("save", "-o", saved.toString(), image);

@@ -2,7 +2,9 @@ package io.queztl.e2e.docker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.e2e.support.OwnFoldersFixture;
+import com.sun.net.httpserver.HttpServer;
+import io.queztl.e2e.daemon.DaemonFixture;
+import io.queztl.e2e.support.ExampleImages;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.SharedImage;
 import io.queztl.e2e.support.Tool;
@@ -11,35 +13,55 @@ import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 
-/** A daemon for each test, an image with busybox in it, and Docker's command line. */
-public abstract class DockerFixture extends OwnFoldersFixture {
+/** A daemon, an image with busybox in it, and Docker's command line. */
+public abstract class DockerFixture extends DaemonFixture {
     /** Only the client of Debian's package: it is unpacked, and no Docker is installed. */
     private static final Path UNPACKED = Path.of("target", "docker").toAbsolutePath();
 
     private String client = "";
     public String image = "";
-    public Process daemon;
+    private Instant started = Instant.EPOCH;
+    private @Nullable HttpServer registry;
 
     @BeforeEach
-    void start() throws Exception {
+    void pullImage() throws Exception {
         client = client();
         image = SharedImage.name();
-        daemon = own.builder("daemon").redirectErrorStream(true).start();
-        assertThat(daemon.inputReader().readLine()).contains("queztld");
         if (!SharedImage.isStored()) {
             done("pull", "-q", image);
         }
+        started = Instant.now();
+    }
+
+    /** For a test that deletes its image, and so would cost later tests their cached guests. */
+    public void useOwnImage() throws Exception {
+        registry = ExampleImages.serve(Path.of("/bin/busybox"));
+        image = "127.0.0.1:%d/example:1".formatted(registry.getAddress().getPort());
+        done("pull", "-q", image);
     }
 
     @AfterEach
-    void stop() throws Exception {
-        daemon.destroyForcibly().onExit().join();
+    void stopRegistry() {
+        if (registry != null) {
+            registry.stop(0);
+        }
+    }
+
+    /** Returns the lines of {@code docker events} for the time of this test. */
+    List<String> events(String... options) throws Exception {
+        List<String> words =
+                new ArrayList<>(
+                        List.of("events", "--since=" + started, "--until=" + Instant.now()));
+        words.addAll(List.of(options));
+        return done(words.toArray(String[]::new)).lines().toList();
     }
 
     public static String client() throws Exception {
@@ -69,7 +91,7 @@ public abstract class DockerFixture extends OwnFoldersFixture {
 
     /** What DOCKER_HOST is. */
     String host() {
-        return "unix://" + folder + "/queztl/docker-engine";
+        return "unix://" + file("docker-engine");
     }
 
     /** The client, for whoever has other streams for it. */
@@ -102,7 +124,9 @@ public abstract class DockerFixture extends OwnFoldersFixture {
         }
         String out = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         assertThat(process.waitFor(10, TimeUnit.MINUTES)).isTrue();
-        return new Queztl.Result(process.exitValue(), out, Files.readString(err));
+        Queztl.Result result = new Queztl.Result(process.exitValue(), out, Files.readString(err));
+        result.note(List.of("docker", String.join(" ", arguments)));
+        return result;
     }
 
     /** Runs a script whose argument is the image. */
@@ -110,7 +134,9 @@ public abstract class DockerFixture extends OwnFoldersFixture {
         ProcessBuilder builder = builder().command("/usr/bin/python3", "-c", script, image);
         Process process = builder.redirectErrorStream(true).start();
         String out = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        return new Queztl.Result(process.waitFor(), out, "");
+        Queztl.Result result = new Queztl.Result(process.waitFor(), out, "");
+        result.note(builder.command());
+        return result;
     }
 
     public String done(String... arguments) throws Exception {

@@ -1,14 +1,18 @@
 package io.queztl.e2e.docker;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
+import io.queztl.e2e.daemon.OwnDaemon;
 import io.queztl.e2e.support.AtOnce;
 import io.queztl.e2e.support.Held;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.Soak;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Random;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -16,6 +20,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** Many containers, much data and clients that vanish: the daemon keeps none of it. */
 @LongTest
+@OwnDaemon
 @Timeout(4 * 3600)
 class DockerLoadTest extends DockerFixture {
     private static final int AT_ONCE = 20;
@@ -42,6 +47,7 @@ class DockerLoadTest extends DockerFixture {
     }
 
     @Test
+    @Soak
     void manyContainers_leaveNothing() throws Exception {
         echo(0);
         AtOnce.run(
@@ -113,11 +119,10 @@ class DockerLoadTest extends DockerFixture {
         AtOnce.run(1, 6 * streams.length, vanish);
         assertThat(done("exec", "a", "sh", "-c", "echo here")).isEqualTo("here\n");
         // What a stream has goes when there is something to write to it again.
-        for (int n = 0; n < 100 && Held.by(daemon.pid()).files() > before.files(); n++) {
-            Thread.sleep(1000);
-        }
-        Held after = Held.by(daemon.pid());
-        assertThat(after.files()).isLessThanOrEqualTo(before.files());
+        Held after =
+                await("the end of the streams")
+                        .pollInterval(Duration.ofSeconds(1))
+                        .until(() -> Held.by(daemon.pid()), held -> held.files() <= before.files());
         after.checkBeside(before, 1 << 20, AT_ONCE);
         assertThat(done("top", "a")).doesNotContain("yes");
         done("rm", "-f", "a");

@@ -1,8 +1,8 @@
 package io.queztl.e2e.docker;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
-import java.time.Instant;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -13,11 +13,8 @@ class DockerObjectsTest extends DockerFixture {
         return done(line.replace("IMAGE", image).split(" "));
     }
 
-    private String events(String filter) throws Exception {
-        return run("events --since 0 --until %s -f %s --format {{.Action}}"
-                        .formatted(Instant.now(), filter))
-                .replace('\n', ' ')
-                .strip();
+    private String actions(String filter) throws Exception {
+        return String.join(" ", events("--filter=" + filter, "--format={{.Action}}"));
     }
 
     @Test
@@ -58,10 +55,10 @@ class DockerObjectsTest extends DockerFixture {
         assertThat(done("load", "-i", archive)).contains("app:1", "app:2");
         run("network rm front");
         run("volume rm data");
-        assertThat(events("network=front")).isEqualTo("create connect destroy");
-        assertThat(events("volume=data")).isEqualTo("create destroy");
-        assertThat(events("container=one")).isEqualTo("create commit commit destroy");
-        assertThat(events("type=image")).matches("(pull ){1,2}untag delete untag delete load load");
+        assertThat(actions("network=front")).isEqualTo("create connect destroy");
+        assertThat(actions("volume=data")).isEqualTo("create destroy");
+        assertThat(actions("container=one")).isEqualTo("create commit commit destroy");
+        assertThat(actions("type=image")).isEqualTo("pull untag delete untag delete load load");
     }
 
     @Test
@@ -78,10 +75,8 @@ class DockerObjectsTest extends DockerFixture {
         run("pause one");
         run("unpause one");
         run("kill one");
-        while (!events("container=one").endsWith("destroy")) {
-            Thread.sleep(50);
-        }
-        assertThat(events("container=one"))
+        await("the removal").until(() -> actions("container=one").endsWith("destroy"));
+        assertThat(actions("container=one"))
                 .isEqualTo("create start die start restart pause unpause kill die destroy");
     }
 }

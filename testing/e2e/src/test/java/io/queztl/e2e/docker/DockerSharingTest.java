@@ -1,15 +1,17 @@
 package io.queztl.e2e.docker;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
+import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
+import io.queztl.limits.Ports;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.SocketException;
 import java.nio.charset.StandardCharsets;
@@ -28,11 +30,9 @@ import org.junit.jupiter.api.Timeout;
 class DockerSharingTest extends DockerFixture {
     private static final InetAddress LOOPBACK = InetAddress.ofLiteral("127.0.0.1");
 
-    /** Repeats a request until a port has been shared; the test's time limit ends the wait. */
-    private static void await(String expected, Callable<String> answer) throws Exception {
-        while (!answer.call().contains(expected)) {
-            TimeUnit.MILLISECONDS.sleep(200);
-        }
+    /** Repeats a request until a port has been shared. */
+    private static void awaitAnswer(String expected, Callable<String> request) {
+        await("the answer " + expected).until(request, answer -> answer.contains(expected));
     }
 
     private String get(String container, String url) throws Exception {
@@ -57,9 +57,9 @@ class DockerSharingTest extends DockerFixture {
         assertThat(docker("", "create", "--network", "container:db", "-p", "80", image).err())
                 .contains("conflicting options");
         done("start", "db");
-        await("rows", () -> get("db", "localhost:5432"));
+        awaitAnswer("rows", () -> get("db", "localhost:5432"));
         done("start", "app");
-        await("page", () -> get("db", "localhost"));
+        awaitAnswer("page", () -> get("db", "localhost"));
         assertThat(done("logs", "app"))
                 .as("the port is there when the command starts")
                 .isEqualTo("rows\n");
@@ -80,10 +80,7 @@ class DockerSharingTest extends DockerFixture {
                     }
                 });
         server.start();
-        int port;
-        try (ServerSocket free = new ServerSocket(0, 1, LOOPBACK)) {
-            port = free.getLocalPort();
-        }
+        int port = Ports.reserve();
         try {
             done(
                     "run",
@@ -97,7 +94,7 @@ class DockerSharingTest extends DockerFixture {
                     "-c",
                     "wget -qO /index.html localhost:%d && exec httpd -f -p %d -h /"
                             .formatted(server.getAddress().getPort(), port));
-            await("of the host", () -> fetch(port));
+            awaitAnswer("of the host", () -> fetch(port));
         } finally {
             done("rm", "-f", "c");
             server.stop(0);
@@ -124,15 +121,12 @@ class DockerSharingTest extends DockerFixture {
                                 "-f",
                                 "src/test/resources/io/queztl/e2e/docker/sharing/compose.yaml"));
         words.addAll(List.of(arguments));
-        Path err = folder.resolve("compose.err");
-        ProcessBuilder builder = builder().command(words).redirectError(err.toFile());
+        ProcessBuilder builder = builder().command(words);
         builder.environment()
                 .putAll(Map.of("IMAGE", image, "DATA", folder.resolve("rows").toString()));
-        Process process = builder.start();
-        String out = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        int status = process.waitFor();
-        assertThat(status).as(Files.readString(err)).isZero();
-        return out.strip();
+        Queztl.Result result = Tool.result(builder);
+        assertThat(result.status()).as(result.err()).isZero();
+        return result.out().strip();
     }
 
     @Test
@@ -149,7 +143,7 @@ class DockerSharingTest extends DockerFixture {
         assertThat(compose("ps", "-q")).as("nothing is created again").isEqualTo(ids);
 
         String proxy = compose("ps", "-q", "proxy");
-        await("rows", () -> get(proxy, "db:8080"));
+        awaitAnswer("rows", () -> get(proxy, "db:8080"));
         assertThat(get(proxy, "10.77.0.2:8080")).isEqualTo("rows");
         assertThat(get(proxy, "db:5432")).as("it listens on loopback").isEmpty();
         assertThat(

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** The start of a container through Docker's API, and what it leaves on its disk. */
@@ -46,10 +47,11 @@ class DockerStartTest extends DockerFixture {
         done("network", "create", "lab");
         done("create", "--name=box", "--network=lab", image, "sh", "-c", "sleep 999");
         done("network", "connect", "--alias=second", "lab", "box");
-        Process other = builder("start", "box").start();
+        Process other = builder("start", "box").redirectErrorStream(true).start();
         done("start", "box");
 
-        assertThat(other.waitFor()).isZero();
+        List<String> printed = other.inputReader().readAllLines();
+        assertThat(other.waitFor()).as("%s", printed).isZero();
         assertThat(done("inspect", "-f", "{{.NetworkSettings.Networks.lab.Aliases}}", "box"))
                 .contains("second");
         assertThat(docker("", "network", "connect", "lab", "box").err())

@@ -1,6 +1,7 @@
 package io.queztl.e2e.docker;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.queztl.base.QueztlVersion;
@@ -28,7 +29,6 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
-import java.util.concurrent.TimeUnit;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -70,8 +70,7 @@ class DockerTest extends DockerFixture {
     /** The answer to a request that the command line does not make. */
     private String get(String path) throws IOException {
         try (SocketChannel engine =
-                SocketChannel.open(
-                        UnixDomainSocketAddress.of(folder.resolve("queztl/docker-engine")))) {
+                SocketChannel.open(UnixDomainSocketAddress.of(file("docker-engine")))) {
             String request = "GET %s HTTP/1.1\r\nConnection: close\r\n\r\n".formatted(path);
             engine.write(StandardCharsets.US_ASCII.encode(request));
             return new String(
@@ -111,9 +110,8 @@ class DockerTest extends DockerFixture {
             tests.getOutputStream().write(lines.getBytes(StandardCharsets.US_ASCII));
             assertThat(tests.getInputStream().readNBytes(8)).asString().isEqualTo("ACK\nACK\n");
         }
-        while (done("inspect", "-f", "{{.State.Running}}", ryuk).contains("true")) {
-            TimeUnit.SECONDS.sleep(1);
-        }
+        await("the end of Ryuk")
+                .until(() -> done("inspect", "-f", "{{.State.Running}}", ryuk).contains("false"));
         done("rm", ryuk);
         assertThat(done("ps", "-aq", "--no-trunc")).isEqualTo(other);
         assertThat(done("images", "-q", "--no-trunc")).doesNotContain(built);
@@ -182,9 +180,7 @@ class DockerTest extends DockerFixture {
         assertThat(docker("more", "exec", "-i", "a", "cat").out()).isEqualTo("more");
         assertThat(done("ps", "-q", "--no-trunc", "--filter", "label=k=v")).isEqualTo(id + "\n");
         assertThat(done("ps", "-q", "--filter", "label=k=other")).isEmpty();
-        while (done("ps", "-q", "--filter", "health=healthy").isEmpty()) {
-            TimeUnit.MILLISECONDS.sleep(500);
-        }
+        await("health").until(() -> !done("ps", "-q", "--filter", "health=healthy").isEmpty());
         assertThat(done("ps", "--format", "{{.Status}}")).endsWith("(healthy)\n");
         assertThat(done("inspect", "-f", "{{(index .State.Health.Log 0).Output}}", "a"))
                 .isEqualTo("hello\n\n");
@@ -239,9 +235,8 @@ class DockerTest extends DockerFixture {
                 "-c",
                 change);
         done("run", "-d", "--name", "b", "--network", "lab", image, "sleep", "1000");
-        while (docker("", "exec", "a", "test", "-e", "/bin/sh").status() == 0) {
-            TimeUnit.MILLISECONDS.sleep(100);
-        }
+        await("the change")
+                .until(() -> docker("", "exec", "a", "test", "-e", "/bin/sh").status() != 0);
         done("exec", "b", "ping", "-c", "1", "a");
         // The image has no ping: only programs of exec find the guest's tools.
         done("run", "--rm", "--net=lab", "--link=a:db", image, "/bin/busybox", "ping", "-c1", "db");
@@ -292,7 +287,7 @@ class DockerTest extends DockerFixture {
         for (String place : List.of("queztl", "queztl/docker-engine")) {
             assertThat(
                             PosixFilePermissions.toString(
-                                    Files.getPosixFilePermissions(folder.resolve(place))))
+                                    Files.getPosixFilePermissions(own.folder().resolve(place))))
                     .endsWith("------");
         }
         done("rm", "-f", "a", "b");
@@ -304,7 +299,7 @@ class DockerTest extends DockerFixture {
     @LongTest
     void container_isAVmOfAPool() throws Exception {
         own.done("pool", "-m", "1G", "-n", "2", image);
-        try (Stream<Path> files = Files.walk(folder.resolve("queztl/pools"))) {
+        try (Stream<Path> files = Files.walk(file("pools"))) {
             List<Path> waiting = files.filter(file -> file.toString().endsWith(".sock")).toList();
             String script = "echo one >>/file; cat /file";
             assertThat(done("run", "--name", "pooled", image, "sh", "-c", script))
@@ -367,9 +362,7 @@ class DockerTest extends DockerFixture {
                 .contains("CapEff:\t0000000000000400\n");
         String check = "touch /made; exec sleep 1000";
         own.done("run", "-d", "--name", "well", "built:1", "sh", "-c", check);
-        while (!own.done("ps").contains("  healthy")) {
-            TimeUnit.MILLISECONDS.sleep(500);
-        }
+        await("health").until(() -> own.done("ps").contains("  healthy"));
         own.done("stop", "--force", "well");
         own.done("rm", "well");
         assertThat(done(words)).as("the same again").isEqualTo(id);
@@ -405,16 +398,12 @@ class DockerTest extends DockerFixture {
             done("tag", "single:1", name);
             assertThat(done("push", name)).contains("Pushed").contains("1: digest: sha256:");
             assertThat(done("push", name)).contains("Layer already exists");
-            Process copy =
-                    new ProcessBuilder(
-                                    "skopeo",
-                                    "copy",
-                                    "--src-tls-verify=false",
-                                    "docker://" + name,
-                                    "dir:" + folder.resolve("copy"))
-                            .inheritIO()
-                            .start();
-            assertThat(copy.waitFor()).isZero();
+            Tool.run(
+                    "skopeo",
+                    "copy",
+                    "--src-tls-verify=false",
+                    "docker://" + name,
+                    "dir:" + folder.resolve("copy"));
             done("rmi", "single:1", name);
             assertThat(done("run", "--rm", name, "pulled")).isEqualTo("pulled\n");
             done("rmi", name);

@@ -1,6 +1,7 @@
 package io.queztl.e2e.docker;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.SharedCache;
@@ -17,7 +18,7 @@ import org.junit.jupiter.api.Timeout;
 class FirstContainerTest extends OwnFoldersFixture {
     @Test
     void pull_cachesTheGuest_thatContainersWithAnyMountsUse() throws Exception {
-        own.done("run", "--exec", "true"); // fetches the kernel
+
         Path cache = folder.resolve("cache");
         SharedCache.folder("debian", cache);
         ProcessBuilder engine = own.builder("docker");
@@ -27,7 +28,7 @@ class FirstContainerTest extends OwnFoldersFixture {
         String image = SharedImage.name();
 
         Tool.run(DockerFixture.client(host, folder, "pull", "-q", image));
-        StandbyRunnerTest.await("a cached guest", () -> bareGuests(cache).size() == 1);
+        await("a cached guest").until(() -> bareGuests(cache).size() == 1);
         List<String> booted = bareGuests(cache);
 
         String script =

@@ -9,7 +9,6 @@ import io.queztl.e2e.support.Queztl;
 import io.queztl.guests.oci.ImageStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /** Images that share the disk of the image that they were built from. */
@@ -32,7 +31,7 @@ class LargeImageTest extends DockerFixture {
     }
 
     private Path baseOf(String name) {
-        Home home = new Home(Map.copyOf(own.builder().environment()));
+        Home home = home();
         return new ImageStore(CacheFolder.of(home), home, _ -> {})
                 .stored(ImageReference.parse(name))
                 .disk()

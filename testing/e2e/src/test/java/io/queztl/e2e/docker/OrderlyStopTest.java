@@ -1,11 +1,10 @@
 package io.queztl.e2e.docker;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.VmInfo;
-import io.queztl.base.files.Home;
 import io.queztl.node.LocalNode;
-import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -16,19 +15,20 @@ class OrderlyStopTest extends DockerFixture {
     private static final String COMMAND = "trap 'echo signal >>/log; exit' TERM; sleep 9999 & wait";
 
     private VmInfo box() {
-        return new LocalNode(new Home(Map.copyOf(own.builder().environment()))).get("box");
+        return new LocalNode(home()).get("box");
     }
 
     private void write(String line) throws Exception {
         own.done("exec", "box", "sh", "-c", "echo %s >>/log".formatted(line));
     }
 
-    private void awaitRunAfter(VmInfo before) throws InterruptedException {
-        for (VmInfo now = box();
-                !now.state().equals("running") || Objects.equals(now.pid(), before.pid());
-                now = box()) {
-            Thread.sleep(100);
-        }
+    private void awaitRunAfter(VmInfo before) {
+        await("the next run")
+                .until(
+                        this::box,
+                        now ->
+                                now.state().equals("running")
+                                        && !Objects.equals(now.pid(), before.pid()));
     }
 
     @Test

@@ -2,9 +2,7 @@ package io.queztl.e2e.docker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.api.spec.ImageReference;
 import io.queztl.e2e.support.Launcher;
-import io.queztl.e2e.support.SharedImage;
 import io.queztl.e2e.support.Tool;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
@@ -16,7 +14,6 @@ import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -81,11 +78,6 @@ class ReadyServersTest extends DockerFixture {
         }
     }
 
-    @AfterAll
-    static void removeImage() throws Exception {
-        SharedImage.store().remove(ImageReference.parse(IMAGE));
-    }
-
     private void importImage() throws Exception {
         Prerequisites.require(Files.exists(Tool.find("micromamba")), "micromamba is not installed");
         if (docker("", "image", "inspect", IMAGE).status() != 0) {
@@ -93,6 +85,7 @@ class ReadyServersTest extends DockerFixture {
                     "import",
                     ComposeFixture.archive("servers", SCRIPTS.resolve("archive.sh")).toString(),
                     IMAGE);
+            keepImagesForClass();
         }
     }
 

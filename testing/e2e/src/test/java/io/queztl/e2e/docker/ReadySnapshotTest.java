@@ -2,7 +2,9 @@ package io.queztl.e2e.docker;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
+import io.queztl.e2e.support.AtOnce;
 import io.queztl.e2e.support.Queztl;
 import java.io.InputStream;
 import java.net.URI;
@@ -51,6 +53,11 @@ class ReadySnapshotTest extends DockerFixture {
     private String snapshot(String container) throws Exception {
         assertThat(reason(container)).isEmpty();
         return line("inspect -f {{.ReadySnapshot.Id}}", container);
+    }
+
+    /** Runs parts of a test at once, since a twin spends most of its time in proving to be idle. */
+    private static void together(AtOnce.Work... parts) throws Exception {
+        AtOnce.run(parts.length, parts.length, number -> parts[number].run(number));
     }
 
     private String page(String container) throws Exception {
@@ -103,7 +110,7 @@ class ReadySnapshotTest extends DockerFixture {
         line("rm -fv copy0 copy1 copy2");
 
         // The first copy still reads the other files.
-        Files.writeString(folder.resolve("queztl/ready/" + key + "/volume0"), "damaged");
+        Files.writeString(file("ready/" + key + "/volume0"), "damaged");
         String fresh = run(READY + "-v /data -p 80", SERVER);
         assertThat(snapshot(fresh)).isEqualTo(key);
         assertThat(page(fresh)).isNotEqualTo(token);
@@ -119,38 +126,45 @@ class ReadySnapshotTest extends DockerFixture {
     @Test
     void pageAndHealthCheck_areAwaited() throws Exception {
         String late = "httpd -h /data; sleep 3; echo late >/data/index.html; echo done; sleep 1000";
-        String web = run("-l io.queztl.ready=http:80/ -v /data -p 80", late);
-        assertThat(page(web)).isEqualTo("late");
-        assertThat(snapshot(web)).isNotEmpty();
-
-        String checked =
-                line(
-                        "run -d -v /data --health-interval 1h " + READY,
-                        "--health-cmd=cat /data/index.html",
-                        image,
-                        "sh",
-                        "-c",
-                        late);
-        assertThat(line("logs", checked)).isEqualTo("done");
-        while (!line("inspect -f {{.State.Health.Status}}", checked).equals("healthy")) {
-            Thread.sleep(100);
-        }
+        together(
+                _ -> {
+                    String web = run("-l io.queztl.ready=http:80/ -v /data -p 80", late);
+                    assertThat(page(web)).isEqualTo("late");
+                    assertThat(snapshot(web)).isNotEmpty();
+                },
+                _ -> {
+                    String checked =
+                            line(
+                                    "run -d -v /data --health-interval 1h " + READY,
+                                    "--health-cmd=cat /data/index.html",
+                                    image,
+                                    "sh",
+                                    "-c",
+                                    late);
+                    assertThat(line("logs", checked)).isEqualTo("done");
+                    await("health")
+                            .until(() ->
+                                    line("inspect -f {{.State.Health.Status}}", checked)
+                                            .equals("healthy"));
+                });
     }
 
     /** Returns what a container has read at its start, and its token. */
     private String inputs(String variable, String copied) throws Exception {
-        line(
-                "create --name reader -l io.queztl.ready=log:- -e V=%s -v %s/bound:/bound:ro"
-                        .formatted(variable, folder),
-                "ready-inputs",
-                "sh",
-                "-c",
-                "echo $V $(cat /bound/file /copied /built) $(" + RANDOM + "); sleep 1000");
-        line("cp", Files.writeString(folder.resolve("copied"), copied).toString(), "reader:/");
-        line("start reader");
-        assertThat(snapshot("reader")).isNotEmpty();
-        String log = line("logs reader");
-        line("rm -f reader");
+        String reader =
+                line(
+                        "create -l io.queztl.ready=log:- -e V=%s -v %s/bound:/bound:ro"
+                                .formatted(variable, folder),
+                        "ready-inputs",
+                        "sh",
+                        "-c",
+                        "echo $V $(cat /bound/file /copied /built) $(" + RANDOM + "); sleep 1000");
+        Path file = Files.createDirectory(folder.resolve(reader)).resolve("copied");
+        line("cp", Files.writeString(file, copied).toString(), reader + ":/");
+        line("start", reader);
+        assertThat(snapshot(reader)).isNotEmpty();
+        String log = line("logs", reader);
+        line("rm -f", reader);
         return log;
     }
 
@@ -166,20 +180,17 @@ class ReadySnapshotTest extends DockerFixture {
         Path bound =
                 Files.writeString(
                         Files.createDirectory(folder.resolve("bound")).resolve("file"), "a");
-        try {
-            build("a");
-            assertThat(inputs("a", "a")).startsWith("a aaa ").isEqualTo(inputs("a", "a"));
-            assertThat(inputs("b", "a")).startsWith("b aaa ");
-            assertThat(inputs("a", "b")).startsWith("a aba ");
-            FileTime time = Files.getLastModifiedTime(bound);
-            Files.setLastModifiedTime(Files.writeString(bound, "b"), time);
-            assertThat(inputs("a", "a")).startsWith("a baa ");
-            line("rmi ready-inputs");
-            build("b");
-            assertThat(inputs("a", "a")).startsWith("a bab ");
-        } finally {
-            docker("", "rmi", "-f", "ready-inputs");
-        }
+        build("a");
+        assertThat(inputs("a", "a")).startsWith("a aaa ").isEqualTo(inputs("a", "a"));
+        together(
+                _ -> assertThat(inputs("b", "a")).startsWith("b aaa "),
+                _ -> assertThat(inputs("a", "b")).startsWith("a aba "));
+        FileTime time = Files.getLastModifiedTime(bound);
+        Files.setLastModifiedTime(Files.writeString(bound, "b"), time);
+        assertThat(inputs("a", "a")).startsWith("a baa ");
+        line("rmi ready-inputs");
+        build("b");
+        assertThat(inputs("a", "a")).startsWith("a bab ");
     }
 
     @Test
@@ -189,18 +200,23 @@ class ReadySnapshotTest extends DockerFixture {
                 .isEqualTo("it has a writable bind at /data");
         assertThat(reason(run(READY + "-v named:/data", SERVER)))
                 .contains("named or shared volume");
-        String job = run(READY, "exit 3");
-        assertThat(line("wait", job)).isEqualTo("3");
-        assertThat(reason(job)).contains("exited with status 3");
-        line("network create --internal both");
-        assertThat(
-                        reason(
-                                run(
-                                        READY + "--network both --name peer",
-                                        "httpd -f -p $(busybox hostname -i):80")))
-                .contains("binds port 80 to its own address");
-        assertThat(reason(run(READY + "--network both", "wget http://peer; httpd -f")))
-                .startsWith("it contacts peer");
+        together(
+                _ -> {
+                    String job = run(READY, "exit 3");
+                    assertThat(line("wait", job)).isEqualTo("3");
+                    assertThat(reason(job)).contains("exited with status 3");
+                },
+                _ -> {
+                    line("network create --internal both");
+                    assertThat(
+                                    reason(
+                                            run(
+                                                    READY + "--network both --name peer",
+                                                    "httpd -f -p $(busybox hostname -i):80")))
+                            .contains("binds port 80 to its own address");
+                    assertThat(reason(run(READY + "--network both", "wget http://peer; httpd -f")))
+                            .startsWith("it contacts peer");
+                });
         assertThat(docker("", "create", "-l", "io.queztl.ready=soon", image).err())
                 .contains("invalid label io.queztl.ready=soon");
     }
@@ -209,19 +225,21 @@ class ReadySnapshotTest extends DockerFixture {
     void serverThatKnowsItsTwin_startsAsUsualWhereOthersCouldAsk() throws Exception {
         line("network create peers");
         String inFile = "uname -n >/data/index.html; exec httpd -f -h /data";
-        assertThat(snapshot(run(READY + "-v /data", inFile))).isNotEmpty();
-        String named = run(READY + "-v /data --network peers", inFile);
-        assertThat(reason(named)).contains("host name in its volume at /data");
-        assertThat(
-                        snapshot(
-                                run(
-                                        READY
-                                                + "-l io.queztl.ready.announces=false -v /data --network peers",
-                                        inFile)))
-                .isNotEmpty();
-
         String inMemory = "own=$(busybox hostname -i); httpd; while :; do sleep 1000; done";
-        assertThat(reason(run(READY, inMemory))).contains("address in its memory");
+        together(
+                _ -> {
+                    assertThat(snapshot(run(READY + "-v /data", inFile))).isNotEmpty();
+                    String named = run(READY + "-v /data --network peers", inFile);
+                    assertThat(reason(named)).contains("host name in its volume at /data");
+                    assertThat(
+                                    snapshot(
+                                            run(
+                                                    READY
+                                                            + "-l io.queztl.ready.announces=false -v /data --network peers",
+                                                    inFile)))
+                            .isNotEmpty();
+                },
+                _ -> assertThat(reason(run(READY, inMemory))).contains("address in its memory"));
     }
 
     @Test

@@ -1,6 +1,7 @@
 package io.queztl.e2e.docker;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
 import com.sun.net.httpserver.SimpleFileServer;
@@ -9,6 +10,7 @@ import io.queztl.e2e.support.Tool;
 import io.queztl.limits.Ports;
 import io.queztl.testkit.LongTest;
 import java.net.InetSocketAddress;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -74,6 +76,7 @@ class RemoteContextTest extends DockerFixture {
                         SimpleFileServer.OutputLevel.NONE);
         web.start();
         int port = Ports.reserve();
+        Path log = folder.resolve("git.log");
         Process git =
                 new ProcessBuilder(
                                 "git",
@@ -83,9 +86,13 @@ class RemoteContextTest extends DockerFixture {
                                 "--listen=127.0.0.1",
                                 "--port=" + port,
                                 "--base-path=" + served)
+                        .redirectErrorStream(true)
+                        .redirectOutput(log.toFile())
                         .start();
         try {
-            assertThat(git.errorReader().readLine()).contains("Ready");
+            await("the Git server")
+                    .failFast(() -> !git.isAlive())
+                    .until(() -> Files.readString(log).contains("Ready"));
             checkRepository("git://127.0.0.1:%d/app".formatted(port));
             checkDownloads("http://127.0.0.1:" + web.getAddress().getPort());
         } finally {

@@ -1,22 +1,20 @@
 package io.queztl.e2e.docker;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.base.process.ProcessText;
 import io.queztl.base.process.QueztlProgram;
+import io.queztl.e2e.daemon.OwnDaemon;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
-import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
-import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
 /** The engine has a process ready for its next container. */
 class StandbyRunnerTest extends DockerFixture {
@@ -25,55 +23,58 @@ class StandbyRunnerTest extends DockerFixture {
     /** The guest of such a container is small, and the same on every host. */
     private static final String SIZE = "--cpus=2 --memory=256m";
 
-    @TempDir Path logs = Path.of("");
+    /** With so many CPUs a busy host looks idle, which the warm-up waits for. */
+    private static final String MANY_CPUS = "JAVA_TOOL_OPTIONS=-XX:ActiveProcessorCount=32";
+
+    /** With this source of random numbers, all forks would draw the same ones. */
+    private static final String NO_FORKS = " -Djava.security.egd=file:/dev/./urandom";
 
     @Test
+    @OwnDaemon(environment = {MANY_CPUS, "QUEZTL_DEBUG=1"})
     void containers_runInForksOfAWarmProcess_whichEndsWithTheDaemon() throws Exception {
-        // With so many CPUs a busy host looks idle, which the warm-up waits for.
-        restartDaemon("-XX:ActiveProcessorCount=32");
 
         run("--rm", ":");
         ProcessHandle standby = awaitStandby(List.of());
         String round = awaitWarmUp(standby, "");
         awaitWarmUp(standby, round); // A round that fails is the last.
-        assertThat(log()).contains("a start has been rehearsed");
+        assertThat(daemon.log()).contains("a start has been rehearsed");
 
         // This start interrupts the second round.
         run("-d --name=next", "echo out; echo err >&2; sleep 999");
         ProcessHandle next = runner("next");
         assertThat(next).isNotEqualTo(standby);
-        assertThat(next.parent()).contains(daemon.toHandle());
-        await("the log", () -> docker("", "logs", "next").err().equals("err\n"));
+        assertThat(next.parent()).contains(daemon.process().toHandle());
+        await("the log").until(() -> docker("", "logs", "next").err().equals("err\n"));
         assertThat(docker("", "logs", "next")).isEqualTo(new Queztl.Result(0, "out\n", "err\n"));
 
         run("-d --name=brief", "sleep 999");
         ProcessHandle brief = runner("brief");
         assertThat(List.of(next, brief, standby)).allMatch(StandbyRunnerTest::isStandby);
         done("kill", "brief");
-        await("the reaping of a fork", () -> !brief.isAlive());
+        await("the reaping of a fork").until(() -> !brief.isAlive());
 
         assertGuestsAreCachedAfterTheirFirstContainers();
 
         standby.destroyForcibly();
-        await("the exit of the killed process", () -> !isStandby(standby));
+        await("the exit of the killed process").until(() -> !isStandby(standby));
         assertThat(run("--rm", "echo new")).isEqualTo("new\n");
 
         ProcessHandle successor = awaitStandby(List.of(next));
-        daemon.destroyForcibly();
-        await("the exit of the unused process", () -> !isStandby(successor));
+        daemon.kill();
+        await("the exit of the unused process").until(() -> !isStandby(successor));
         assertThat(own.done("exec", "next", "sh", "-c", "echo alive")).isEqualTo("alive\n");
     }
 
     @Test
+    @OwnDaemon(environment = {MANY_CPUS + NO_FORKS, "QUEZTL_DEBUG=1"})
     void jvmThatCannotFork_standbyRunnerTakesTheContainerAndIsReplaced() throws Exception {
-        // With this source of random numbers, all forks would draw the same ones.
-        restartDaemon("-XX:ActiveProcessorCount=32 -Djava.security.egd=file:/dev/./urandom");
+
         run("--rm", ":");
         ProcessHandle standby = awaitStandby(List.of());
 
         run("-d --name=taken", "sleep 999");
         assertThat(runner("taken")).isEqualTo(standby);
-        assertThat(log()).contains("the preparation of forks: ");
+        assertThat(daemon.log()).contains("the preparation of forks: ");
         assertThat(done("exec", "taken", "echo", "alive")).isEqualTo("alive\n");
         awaitStandby(List.of(standby));
     }
@@ -81,12 +82,16 @@ class StandbyRunnerTest extends DockerFixture {
     /** Each number of mounts has a guest of its own, and no other test has these. */
     private void assertGuestsAreCachedAfterTheirFirstContainers() throws Exception {
         Callable<Long> cached =
-                () -> log().lines().filter(line -> line.endsWith("entrypoint: true")).count();
+                () ->
+                        daemon.log()
+                                .lines()
+                                .filter(line -> line.endsWith("entrypoint: true"))
+                                .count();
         long before = cached.call();
         for (int mounts : List.of(5, 6)) {
             assertThat(runnerLog("first" + mounts, mounts)).contains("the guest is cached later");
         }
-        await("two cached guests", () -> cached.call() == before + 2);
+        await("two cached guests").until(() -> cached.call() == before + 2);
         for (int mounts : List.of(5, 6)) {
             assertThat(runnerLog("second" + mounts, mounts))
                     .contains("comes from EntrypointCache")
@@ -98,27 +103,13 @@ class StandbyRunnerTest extends DockerFixture {
     private String runnerLog(String name, int mounts) throws Exception {
         StringBuilder options = new StringBuilder("--name=" + name);
         for (int i = 0; i < mounts; i++) {
-            Path bound = Files.createDirectory(logs.resolve(name + "-" + i));
+            Path bound = Files.createDirectory(folder.resolve(name + "-" + i));
             Files.writeString(bound.resolve("name"), name);
             options.append(" -v %s:/in/%d".formatted(bound, i));
         }
         assertThat(run(options.toString(), "cat /in/*/name")).isEqualTo(name.repeat(mounts));
         String id = done("inspect", "-f", "{{.Id}}", name).strip();
-        String data = own.builder().environment().get("XDG_DATA_HOME");
-        return Files.readString(Path.of(data, "queztl/vms", id, "log"));
-    }
-
-    private void restartDaemon(String jvmOptions) throws Exception {
-        daemon.destroyForcibly().onExit().join();
-        ProcessBuilder builder = own.builder("daemon").redirectErrorStream(true);
-        builder.environment().put("JAVA_TOOL_OPTIONS", jvmOptions);
-        builder.environment().put("QUEZTL_DEBUG", "1");
-        daemon = builder.redirectOutput(logs.resolve("daemon").toFile()).start();
-        await("the daemon's start", () -> log().contains("queztld"));
-    }
-
-    private String log() throws IOException {
-        return Files.readString(logs.resolve("daemon"));
+        return Files.readString(file("vms/" + id + "/log"));
     }
 
     private String run(String options, String script) throws Exception {
@@ -135,15 +126,10 @@ class StandbyRunnerTest extends DockerFixture {
     /** Waits until the guest of another round has files in its volume, and returns that folder. */
     private static String awaitWarmUp(ProcessHandle standby, String earlier) throws Exception {
         String list = "readlink /proc/$0/fd/* | sed -n 's|/data/from.*||p' | head -n 1";
-        AtomicReference<String> found = new AtomicReference<>("");
-        await(
-                "a round of the warm-up",
-                () -> {
-                    String folder = Tool.run("sh", "-c", list, Long.toString(standby.pid()));
-                    found.set(folder);
-                    return !folder.isEmpty() && !folder.equals(earlier);
-                });
-        return found.get();
+        return await("a round of the warm-up")
+                .until(
+                        () -> Tool.run("sh", "-c", list, Long.toString(standby.pid())),
+                        found -> !found.isEmpty() && !found.equals(earlier));
     }
 
     private static boolean isStandby(ProcessHandle process) {
@@ -153,18 +139,10 @@ class StandbyRunnerTest extends DockerFixture {
     private ProcessHandle awaitStandby(List<ProcessHandle> taken) throws Exception {
         Callable<Optional<ProcessHandle>> waiting =
                 () ->
-                        daemon.children()
+                        daemon.process()
+                                .children()
                                 .filter(each -> isStandby(each) && !taken.contains(each))
                                 .findAny();
-        await("a standby process", () -> waiting.call().isPresent());
-        return waiting.call().orElseThrow();
-    }
-
-    static void await(String what, Callable<Boolean> condition) throws Exception {
-        long end = System.nanoTime() + Duration.ofMinutes(2).toNanos();
-        while (!condition.call()) {
-            assertThat(end - System.nanoTime()).as("waiting for %s", what).isPositive();
-            Thread.sleep(50);
-        }
+        return await("a standby process").until(waiting, Optional::isPresent).orElseThrow();
     }
 }

@@ -66,7 +66,9 @@ class SystemContainerTest extends DockerFixture {
         Files.writeString(
                 CONTEXT.resolve("Dockerfile"),
                 "FROM scratch\nADD files.tar /\nVOLUME /var/lib/docker\n");
+        image = "system:1";
         done("build", "-t", image, CONTEXT.toString());
+        keepImagesForClass();
     }
 
     @Test

@@ -3,9 +3,6 @@ package io.queztl.e2e.engine;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.e2e.deploy.TestPodman;
-import io.queztl.e2e.support.Launcher;
-import io.queztl.e2e.support.OwnFolders;
-import io.queztl.e2e.support.Tool;
 import io.queztl.testkit.oracle.DockerSchema;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -29,7 +26,7 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Runs seeds on a Queztl and a podman, both of its own. */
+/** Runs seeds on a Queztl and on a podman of its own. */
 final class Comparison implements AutoCloseable {
     private static final int ROUNDS = 100;
 
@@ -39,6 +36,7 @@ final class Comparison implements AutoCloseable {
     private final SchemaCheck schema = new SchemaCheck(DockerSchema.load());
     private final TestPodman testPodman = new TestPodman();
     private final ExecutorService clients = Executors.newVirtualThreadPerTaskExecutor();
+    private final Path runtimeFolder;
     private final Path folder;
     private final Engine queztl;
     private final Engine podman;
@@ -51,19 +49,16 @@ final class Comparison implements AutoCloseable {
      */
     record Result(List<String> steps, Set<String> unlisted) {}
 
-    /** Starts both engines; Queztl's has its files in a folder. */
-    Comparison(Launcher launcher, Path folder) throws Exception {
+    /**
+     * Starts podman.
+     *
+     * @param runtimeFolder of a running daemon without containers
+     * @param folder for the files that containers bind
+     */
+    Comparison(Path runtimeFolder, Path folder) throws Exception {
+        this.runtimeFolder = runtimeFolder;
         this.folder = folder;
-        ProcessBuilder command = new ProcessBuilder(launcher.command(List.of(), "docker"));
-        command.environment()
-                .putAll(
-                        Map.of(
-                                "XDG_RUNTIME_DIR",
-                                folder.toString(),
-                                "XDG_DATA_HOME",
-                                folder.toString()));
-        Tool.run(command);
-        queztl = new Engine(folder.resolve("queztl/docker-engine"), bound("queztl"), schema);
+        queztl = new Engine(runtimeFolder.resolve("queztl/docker-engine"), bound("queztl"), schema);
         podman = new Engine(testPodman.socket(), bound("podman"), null);
         byte[] image = BaseImage.archive(names.base());
         for (Engine engine : List.of(queztl, podman)) {
@@ -82,7 +77,7 @@ final class Comparison implements AutoCloseable {
         Random random = new Random(new SplittableRandom(seed).nextLong());
         Generator generator = new Generator(random, names);
         Result result = new Result(new ArrayList<>(), new TreeSet<>());
-        killer = seed % 3 == 0 ? new StandbyKiller(folder, new Random(seed)) : null;
+        killer = seed % 3 == 0 ? new StandbyKiller(runtimeFolder, new Random(seed)) : null;
         boolean agree = false;
         for (int i = 0; i < ROUNDS; i++) {
             if (!agree) {
@@ -225,8 +220,6 @@ final class Comparison implements AutoCloseable {
         try (testPodman) {
             clear();
             queztl.ask("DELETE /images/{name}", names.base());
-        } finally {
-            OwnFolders.endProcesses(folder);
         }
     }
 }

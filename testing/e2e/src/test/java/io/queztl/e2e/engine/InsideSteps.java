@@ -1,5 +1,7 @@
 package io.queztl.e2e.engine;
 
+import static org.awaitility.Awaitility.await;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,7 +21,10 @@ import tools.jackson.databind.JsonNode;
 
 /** The steps that compare what a program in one container sees. */
 record InsideSteps(Random random, String name) {
-    private static final Duration PAUSE = Duration.ofMillis(1500);
+    private static final Duration PAUSE = Duration.ofMillis(500);
+
+    /** The agent sets the date to within a few milliseconds. In seconds. */
+    private static final double CLOCK_TOLERANCE = 0.1;
 
     private Step script(String kind, boolean alone, String script) {
         return new Step(
@@ -223,6 +228,10 @@ record InsideSteps(Random random, String name) {
                         .out());
     }
 
+    private static double now() {
+        return Instant.now().toEpochMilli() / 1e3;
+    }
+
     /** Only bounds that hold at any speed are compared. */
     Step clocks() {
         return new Step(
@@ -231,28 +240,36 @@ record InsideSteps(Random random, String name) {
                 "",
                 false,
                 (engine, seen) -> {
-                    String read = "read up _ </proc/uptime; echo ${up%.*}${up#*.}0 $(date +%s)";
-                    String[] first = engine.shell(name, read).out().strip().split(" ", -1);
+                    // In these orders, a delay between two readings adds to the uptime's lead.
+                    String[] first =
+                            engine.shell(name, "read up _ </proc/uptime; echo $up $EPOCHREALTIME")
+                                    .out()
+                                    .strip()
+                                    .split(" ", -1);
                     if (first.length < 2
                             || !seen.status(engine.ask("POST /containers/{id}/pause", name))) {
                         return;
                     }
                     Thread.sleep(PAUSE);
                     seen.status(engine.ask("POST /containers/{id}/unpause", name));
-                    long before = Instant.now().minusMillis(100).getEpochSecond();
-                    String[] second = engine.shell(name, read).out().strip().split(" ", -1);
-                    long date = Long.parseLong(second[1]);
+                    double before = now();
+                    String[] second =
+                            engine.shell(
+                                            name,
+                                            "date=$EPOCHREALTIME; read up _ </proc/uptime; echo $up $date")
+                                    .out()
+                                    .strip()
+                                    .split(" ", -1);
+                    double date = Double.parseDouble(second[1]);
                     seen.put(
                             "date",
-                            date < before
+                            date < before - CLOCK_TOLERANCE
                                     ? "behind"
-                                    : date > Instant.now().plusMillis(100).getEpochSecond()
-                                            ? "ahead"
-                                            : "right");
-                    seen.put(
-                            "the pause has counted",
-                            Long.parseLong(second[0]) - Long.parseLong(first[0])
-                                    >= PAUSE.toMillis() - 10);
+                                    : date > now() + CLOCK_TOLERANCE ? "ahead" : "right");
+                    double counted = Double.parseDouble(second[0]) - Double.parseDouble(first[0]);
+                    double passed =
+                            Math.max(PAUSE.toMillis() / 1e3, date - Double.parseDouble(first[1]));
+                    seen.put("the pause has counted", counted >= passed - CLOCK_TOLERANCE);
                 });
     }
 
@@ -281,9 +298,8 @@ record InsideSteps(Random random, String name) {
                                                 exec 3</bind/page; echo "before=$(cat <&3)"; : >/bind/opened
                                                 until [ -e /bind/edited ]; do usleep 20000; done; echo "after=$(cat <&3)"
                                                 """));
-                        while (Files.notExists(opened) && !program.isDone()) {
-                            Thread.sleep(10);
-                        }
+                        await("the opened file")
+                                .until(() -> Files.exists(opened) || program.isDone());
                         Files.writeString(page, "second", StandardOpenOption.APPEND);
                         Files.createFile(edited);
                         seen.lines(program.get());

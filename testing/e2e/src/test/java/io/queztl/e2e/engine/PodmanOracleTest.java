@@ -2,10 +2,13 @@ package io.queztl.e2e.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.e2e.daemon.DaemonFixture;
+import io.queztl.e2e.daemon.OwnDaemon;
 import io.queztl.e2e.support.Launcher;
+import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.PreviousRelease;
-import io.queztl.e2e.support.Queztl;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.Soak;
 import io.queztl.testkit.random.Seeds;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,13 +25,11 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Compares Docker's API with podman's at random; docs/inside/engine-oracle.md has the method. */
-class PodmanOracleTest {
-    @TempDir Path folder = Path.of("");
+class PodmanOracleTest extends DaemonFixture {
 
     private static Comparison.Result run(Comparison comparison, long seed) throws Exception {
         Instant begun = Instant.now();
@@ -51,7 +52,7 @@ class PodmanOracleTest {
     @Test
     @Timeout(value = 20, unit = TimeUnit.MINUTES)
     void fixedSeeds_differOnlyAsListed() throws Exception {
-        try (Comparison comparison = new Comparison(Queztl.LAUNCHER, folder)) {
+        try (Comparison comparison = new Comparison(own.folder(), folder)) {
             for (long seed : List.of(1L, 2L)) {
                 requireAgreement(run(comparison, seed), seed);
             }
@@ -63,14 +64,15 @@ class PodmanOracleTest {
     @ValueSource(strings = {"absent", "created", "paused", "exited", "running"})
     void everyStepInOneState_differsOnlyAsListed(String state) throws Exception {
         long seed = Seeds.seed("PodmanOracleTest");
-        try (Comparison comparison = new Comparison(Queztl.LAUNCHER, folder)) {
+        try (Comparison comparison = new Comparison(own.folder(), folder)) {
             requireAgreement(comparison.runEveryStep(state, seed), seed);
         }
     }
 
     /** It goes on after a difference, and reports all of them at its end. */
     @Test
-    @LongTest
+    @Soak
+    @OwnDaemon
     @Timeout(value = 24, unit = TimeUnit.HOURS)
     void newSeeds_differOnlyAsListed() throws Exception {
         long seed = Seeds.seed("PodmanOracleTest");
@@ -82,7 +84,7 @@ class PodmanOracleTest {
                                                 "queztl.engine.minutes",
                                                 Long.getLong("queztl.seed") == null ? 120 : 0)));
         Map<String, Long> unlisted = new TreeMap<>();
-        try (Comparison comparison = new Comparison(Queztl.LAUNCHER, folder)) {
+        try (Comparison comparison = new Comparison(own.folder(), folder)) {
             do {
                 for (String difference : run(comparison, seed).unlisted()) {
                     unlisted.putIfAbsent(difference, seed);
@@ -110,14 +112,18 @@ class PodmanOracleTest {
                                         "host edit on running: after: .*")
                                 .map(Pattern::compile)
                                 .toList());
-        try (Comparison comparison =
-                new Comparison(
-                        new Launcher(checkout.resolve("queztl"), checkout + "/target/test-aot"),
-                        folder)) {
+        new OwnFolders(
+                        folder,
+                        new Launcher(checkout.resolve("queztl"), checkout + "/target/test-aot")
+                                .command(List.of()))
+                .done("docker");
+        try (Comparison comparison = new Comparison(folder, folder)) {
             for (long seed = 1; seed <= 40 && !missing.isEmpty(); seed++) {
                 Set<String> found = run(comparison, seed).unlisted();
                 missing.removeIf(fault -> found.stream().anyMatch(fault.asMatchPredicate()));
             }
+        } finally {
+            OwnFolders.endProcesses(folder);
         }
         assertThat(missing).isEmpty();
     }

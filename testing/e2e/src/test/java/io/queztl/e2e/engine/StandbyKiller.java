@@ -1,9 +1,7 @@
 package io.queztl.e2e.engine;
 
 import io.queztl.base.process.ProcessText;
-import io.queztl.base.process.QueztlProgram;
-import java.io.IOException;
-import java.nio.file.Files;
+import io.queztl.e2e.daemon.RunningDaemon;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -16,7 +14,7 @@ import java.util.Random;
  * @param runtimeFolder identifies the processes of the engine
  */
 record StandbyKiller(Path runtimeFolder, Random random) {
-    private static final String OPTION = "-D" + QueztlProgram.STANDBY + "=START";
+
     private static final int ONE_ROUND_IN = 8;
 
     /** A start has its fork within this time. */
@@ -39,21 +37,10 @@ record StandbyKiller(Path runtimeFolder, Random random) {
 
     private boolean isStandby(ProcessHandle process) {
         Instant latest = Instant.now().minus(LEAST_AGE);
-        return ProcessText.commandLine(process).contains(OPTION)
+        return RunningDaemon.isStandby(process)
                 && runtimeFolder
                         .toString()
                         .equals(ProcessText.environment(process).get("XDG_RUNTIME_DIR"))
-                && process.info().startInstant().filter(latest::isAfter).isPresent()
-                && readsCommands(process);
-    }
-
-    /** Its forks have the same command line, but not its pipe. */
-    private static boolean readsCommands(ProcessHandle process) {
-        try {
-            Path input = Files.readSymbolicLink(Path.of("/proc/" + process.pid(), "fd", "0"));
-            return input.toString().startsWith("pipe:");
-        } catch (IOException e) {
-            return false; // It has ended.
-        }
+                && process.info().startInstant().filter(latest::isAfter).isPresent();
     }
 }

@@ -1,6 +1,7 @@
 package io.queztl.e2e.images;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
 import io.queztl.e2e.support.ExampleImages;
@@ -11,6 +12,7 @@ import io.queztl.e2e.support.Tool;
 import io.queztl.limits.Ports;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
+import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.file.Files;
@@ -73,14 +75,11 @@ class CompanyRegistryTest {
                         .redirectOutput(log.toFile())
                         .start();
         registries.add(process);
-        for (int i = 0; i < 1200 && process.isAlive(); i++) {
-            try (Socket _ = new Socket(InetAddress.getLoopbackAddress(), port)) {
-                return "127.0.0.1:" + port;
-            } catch (IOException e) {
-                Thread.sleep(100);
-            }
-        }
-        throw new AssertionError(Files.readString(log));
+        await("the registry's start")
+                .failFast("see " + log, () -> !process.isAlive())
+                .ignoreException(ConnectException.class)
+                .untilAsserted(() -> new Socket(InetAddress.getLoopbackAddress(), port).close());
+        return "127.0.0.1:" + port;
     }
 
     private Queztl.Result run(String... arguments) throws Exception {

@@ -10,7 +10,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -29,16 +28,7 @@ class ContainerSettingsTest extends OwnFoldersFixture {
     private Queztl.Result queztl(String line, String... more) throws Exception {
         List<String> words = new ArrayList<>(List.of(line.replace("IMAGE", image).split(" ")));
         words.addAll(List.of(more));
-        Path out = Files.createTempFile(folder, "out", "");
-        Path err = Files.createTempFile(folder, "err", "");
-        Process process =
-                own.builder(words.toArray(String[]::new))
-                        .redirectOutput(out.toFile())
-                        .redirectError(err.toFile())
-                        .start();
-        process.getOutputStream().close();
-        assertThat(process.waitFor(10, TimeUnit.MINUTES)).isTrue();
-        return new Queztl.Result(process.exitValue(), Files.readString(out), Files.readString(err));
+        return own.run(words.toArray(String[]::new));
     }
 
     private String done(String line, String... more) throws Exception {

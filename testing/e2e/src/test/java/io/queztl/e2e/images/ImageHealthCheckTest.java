@@ -1,6 +1,7 @@
 package io.queztl.e2e.images;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.Node;
 import io.queztl.api.VmDefinition;
@@ -21,25 +22,18 @@ class ImageHealthCheckTest extends DockerFixture {
         String dockerfile = "FROM %s\nHEALTHCHECK --interval=1s CMD [\"true\"]\n".formatted(image);
         Queztl.Result build = docker(dockerfile, "build", "-t", checked, "-");
         assertThat(build.status()).as(build.toString()).isZero();
-        try {
-            Home home = new Home(own.builder().environment());
-            Node node = new LocalNode(home);
-            String spec =
-                    """
-                    {"version":1,"name":"a","devices":[{"kind":"agent"}],
-                     "guest":{"kind":"image","image":"%s","command":["sleep","10000"]}}\
-                    """
-                            .formatted(checked);
-            node.create(VmDefinition.of(VmSpecJson.read(spec, "the test's VM", home)));
-            node.start("a", line -> {});
+        Home home = home();
+        Node node = new LocalNode(home);
+        String spec =
+                """
+                {"version":1,"name":"a","devices":[{"kind":"agent"}],
+                 "guest":{"kind":"image","image":"%s","command":["sleep","10000"]}}\
+                """
+                        .formatted(checked);
+        node.create(VmDefinition.of(VmSpecJson.read(spec, "the test's VM", home)));
+        node.start("a", line -> {});
 
-            while ("starting".equals(node.get("a").health())) {
-                Thread.sleep(100);
-            }
-            assertThat(node.get("a").health()).isEqualTo("healthy");
-            node.remove("a", true);
-        } finally {
-            docker("", "rmi", "-f", checked);
-        }
+        await("the first check").until(() -> !"starting".equals(node.get("a").health()));
+        assertThat(node.get("a").health()).isEqualTo("healthy");
     }
 }

@@ -45,6 +45,7 @@ class ImageLayersTest extends DockerFixture {
 
     @Test
     void builtImage_addsOneLayer_andSurvivesPushPullSaveAndLoad() throws Exception {
+        useOwnImage();
         try (LocalRegistry registry = LocalRegistry.start(folder)) {
             String base = registry.host() + "/base:1";
             String app = registry.host() + "/app:1";

@@ -1,6 +1,7 @@
 package io.queztl.e2e.shares;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.support.GuestProgram;
 import io.queztl.e2e.support.OrdinaryUser;
@@ -370,11 +371,12 @@ class SharedFilesTest extends OwnFoldersFixture {
         vm.waitFor();
         assertThat(output(host(program, "try", "ours"))).isEqualTo("flock free, fcntl free");
 
-        start(own.builder("restore", "saved"));
+        start(
+                own.builder("restore", "saved")
+                        .redirectOutput(folder.resolve("restore.log").toFile()));
         blocker.destroyForcibly();
-        while (!Files.readString(data.resolve("got")).equals("locked\n")) {
-            Thread.sleep(50);
-        }
+        await("the waiter's lock")
+                .until(() -> Files.readString(data.resolve("got")).equals("locked\n"));
         assertThat(output(host(program, "try", "ours"))).isEqualTo("flock busy, fcntl busy");
     }
 

@@ -71,7 +71,11 @@ class VolumeFillTest extends OwnFoldersFixture {
         Path volume = volume("data");
         Files.createDirectories(volume.resolve(".queztl-copying/of-a-vm-that-was-killed"));
         own.done("image", "pull", image);
-        ProcessBuilder run = own.builder("run", "-v", "data:/bin", image, "ls", "-A", "/bin");
+        ProcessBuilder run =
+                own.builder("run", "-v", "data:/bin", image, "ls", "-A", "/bin")
+                        .redirectError(
+                                ProcessBuilder.Redirect.appendTo(
+                                        folder.resolve("errors").toFile()));
         for (Process vm : List.of(run.start(), run.start())) {
             assertThat(vm.inputReader().lines()).hasSize(17).contains("busybox", "wget");
             assertThat(vm.waitFor()).isZero();

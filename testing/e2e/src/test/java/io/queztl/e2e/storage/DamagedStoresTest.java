@@ -2,6 +2,7 @@ package io.queztl.e2e.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.e2e.daemon.OwnDaemon;
 import io.queztl.e2e.docker.DockerFixture;
 import io.queztl.runner.ExitStatus;
 import io.queztl.testkit.LongTest;
@@ -12,6 +13,7 @@ import org.junit.jupiter.api.Test;
 /** Damaged and busy entries of the stores, as the command line and Docker's clients see them. */
 class DamagedStoresTest extends DockerFixture {
     @Test
+    @OwnDaemon // which logs the damage as errors
     void damagedEntries_areListedBlockNothingAndCanBeRemoved() throws Exception {
         done("create", "--name", "good", image);
         done("create", "--name", "bad", image);

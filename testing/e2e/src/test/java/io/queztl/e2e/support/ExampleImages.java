@@ -42,11 +42,19 @@ public final class ExampleImages {
 
     private static final String MANIFEST = "application/vnd.oci.image.manifest.v1+json";
 
+    private static long lastSecond;
+
     private ExampleImages() {}
+
+    /** Returns a time for the files of a layer that no other layer of this JVM has. */
+    private static synchronized FileTime newTime() {
+        lastSecond = Math.max(lastSecond + 1, Instant.now().getEpochSecond());
+        return FileTime.from(Instant.ofEpochSecond(lastSecond));
+    }
 
     /** Serves one new image by any name, at a free port of this host. */
     public static HttpServer serve(Path busybox) throws IOException {
-        return serve(layer(Files.readAllBytes(busybox), FileTime.from(Instant.now()), PROGRAMS));
+        return serve(layer(Files.readAllBytes(busybox), newTime(), PROGRAMS));
     }
 
     private static HttpServer serve(byte[] layer) throws IOException {
@@ -105,7 +113,7 @@ public final class ExampleImages {
                         .lines()
                         .filter(program -> !program.equals("busybox"))
                         .toList();
-        byte[] layer = layer(Files.readAllBytes(busybox), FileTime.from(Instant.now()), programs);
+        byte[] layer = layer(Files.readAllBytes(busybox), newTime(), programs);
         pull(serve(layer), cache, STAND_INS, environment);
     }
 

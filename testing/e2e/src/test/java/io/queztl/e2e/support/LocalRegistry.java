@@ -1,5 +1,8 @@
 package io.queztl.e2e.support;
 
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
 import io.queztl.limits.Ports;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
@@ -10,7 +13,6 @@ import java.nio.file.Path;
 
 /** A registry of Debian's package {@code docker-registry} on the loopback address. */
 public final class LocalRegistry implements AutoCloseable {
-    private static final int TRIES = 1200;
 
     private final Process process;
     private final String host;
@@ -49,14 +51,9 @@ public final class LocalRegistry implements AutoCloseable {
                         .redirectOutput(log.toFile())
                         .start();
         LocalRegistry registry = new LocalRegistry(process, host);
-        for (int i = 0; i < TRIES && process.isAlive(); i++) {
-            if (registry.answers()) {
-                return registry;
-            }
-            Thread.sleep(100);
-        }
-        registry.close();
-        throw new AssertionError(Files.readString(log));
+        await("the registry's start").until(() -> !process.isAlive() || registry.answers());
+        assertThat(process.isAlive()).as(Files.readString(log)).isTrue();
+        return registry;
     }
 
     private boolean answers() {

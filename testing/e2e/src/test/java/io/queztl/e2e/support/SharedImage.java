@@ -32,6 +32,11 @@ public final class SharedImage {
         return name;
     }
 
+    /** Whether a full name is its. */
+    public static synchronized boolean is(String reference) {
+        return reference.equals(name);
+    }
+
     /** Whether it need not be pulled. */
     public static boolean isStored() throws IOException {
         return store().find(ImageReference.parse(name())) != null;
