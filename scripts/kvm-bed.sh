@@ -50,6 +50,12 @@ first_program() {
 #!/bin/busybox sh
 B=/bin/busybox
 $B mount -t proc p /proc; $B mount -t sysfs s /sys; $B mount -t devtmpfs d /dev
+# KVM takes the TSC's frequency when it loads. If the kernel corrects that later by more than 250 ppm,
+# as on a busy host, the timers of KVM's guests come ever later. So wait for the final frequency.
+for try in $($B seq 100); do
+    $B grep -q early /sys/devices/system/clocksource/clocksource0/current_clocksource || break
+    $B sleep 0.1
+done
 for m in /lib/*.ko; do $B insmod $m; done
 [ ! -f /ide-disks ] || . /ide-disks
 $B mount -t ext4 -o ro /dev/vda /mnt || $B poweroff -f

@@ -111,6 +111,7 @@ class VfioTest {
     }
 
     @Test
+    @Timeout(600)
     void guest_readsAnAssignedDisk() throws Exception {
         Map<String, String> parts =
                 host().run(
