@@ -10,7 +10,6 @@ import io.queztl.api.access.Role;
 import io.queztl.api.backup.BackupInfo;
 import io.queztl.api.backup.BackupPath;
 import io.queztl.api.backup.BackupPlace;
-import io.queztl.api.backup.BackupSchedule;
 import io.queztl.api.backup.RestoreRequest;
 import io.queztl.api.backup.ScheduleRequest;
 import io.queztl.api.backup.VmSelection;
@@ -99,7 +98,6 @@ record ServiceCall(String action, List<@Nullable Object> arguments) {
             case RestoreOptions options -> Objects.toString(options.name(), "");
             case NetworkRequest network -> network.name();
             case Membership member -> member.network();
-            case BackupSchedule schedule -> schedule.place().toString();
             case VmUpdate change -> AuditText.changes(change);
             case GroupPolicy.Patch change -> AuditText.changes(change);
             case ScheduleRequest _, RestoreRequest _, VmSelection _, BackupPath _ ->

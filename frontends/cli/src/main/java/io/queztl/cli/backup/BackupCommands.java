@@ -95,7 +95,6 @@ public final class BackupCommands extends CommandGroup {
             VmSelection selection = choice.with(vms, cluster);
             BackupPlace place = BackupPlace.parse(to, home);
             Consumer<BackupInfo> print = backup -> io.lines().println(backup.name());
-            // A node of an earlier version knows the first two calls.
             if (choice.isEmpty() && vms.isEmpty()) {
                 print.accept(backups().createOfCluster(place));
             } else if (choice.isEmpty() && vms.size() == 1 && !cluster) {

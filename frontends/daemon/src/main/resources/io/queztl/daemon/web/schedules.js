@@ -75,7 +75,7 @@ async function edit(present, vm) {
 
 const EDIT = {title: 'Edit schedule', role: 'admin', applies: (each) => each.selection, run: edit};
 
-/** A node of an earlier version has one schedule for a VM, without a name. */
+/** A schedule that cannot be read has no name. */
 const UNSCHEDULE = {title: 'Unschedule', role: 'admin', warning: 'The schedule ends for all of its VMs. Their backups remain.',
   run: (each) => send('DELETE', each.schedule ? `/v1/backup-schedules/${encodeURIComponent(each.schedule)}` : `${vmPath({name: each.vm})}/backup-schedule`)};
 

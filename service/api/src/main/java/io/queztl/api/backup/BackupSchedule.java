@@ -5,7 +5,7 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The schedule of one VM, as earlier versions send and store it.
+ * The schedule of one VM, as builds before 0.5.0 stored it.
  *
  * @param keep applied to the VM's backups in the place after each success; null to keep all
  */

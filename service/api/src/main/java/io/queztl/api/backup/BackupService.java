@@ -125,9 +125,6 @@ public interface BackupService {
             VmSelection selection, @Nullable BackupPlace place, Consumer<String> progress)
             throws InterruptedException;
 
-    /** Sets a schedule for one VM; null removes all of these. Earlier versions call this. */
-    void schedule(String vm, @Nullable BackupSchedule schedule) throws InterruptedException;
-
     /**
      * Lists the schedules, once for each VM that they select.
      *

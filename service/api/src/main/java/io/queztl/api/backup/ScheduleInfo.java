@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * @param place without secrets; empty if the schedule cannot be read
  * @param succeeded when its last successful backup began
  * @param problem why the last attempt has failed; null if it has not
- * @param schedule its name; null on a node of an earlier version, like the selection
+ * @param schedule its name; null if it cannot be read, like the selection
  * @param verifyEverySeconds null if it does not verify
  * @param verified when the last verification began that found the VM's backups intact
  */

@@ -3,7 +3,7 @@ package io.queztl.cluster.backup;
 import io.queztl.api.backup.BackupPlace;
 import io.queztl.store.backup.ScheduleBook;
 
-/** What members call to agree on schedules and places. Earlier versions lack it. */
+/** What members call to agree on schedules and places. */
 public interface BackupPeer {
     /** Merges a member's book into this node's, and returns the result. */
     ScheduleBook exchange(ScheduleBook book);

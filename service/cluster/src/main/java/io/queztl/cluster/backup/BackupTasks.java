@@ -3,7 +3,6 @@ package io.queztl.cluster.backup;
 import io.queztl.api.Node;
 import io.queztl.api.backup.BackupInfo;
 import io.queztl.api.backup.BackupPlace;
-import io.queztl.api.backup.BackupService;
 import io.queztl.api.backup.Retention;
 import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.base.process.NodeLog;
@@ -164,14 +163,6 @@ final class BackupTasks {
         Target target = duty.target();
         if (target.isCluster()) {
             return takeCluster(repository, duty.schedule());
-        }
-        if (target.node() instanceof String outdated) {
-            BackupService service = members.service(outdated);
-            BackupPlace place = duty.plan().place();
-            List<BackupInfo> _ = service.list(place); // it would create a place that is missing
-            BackupInfo backup = service.create(target.id(), place, false, log);
-            repository.refresh();
-            return backup;
         }
         StoredVm vm = local.store().get(target.id());
         return take(vm, repository, duty.schedule(), false, job, clause -> log.warn(clause + "."));

@@ -6,7 +6,6 @@ import io.queztl.api.backup.BackupFile;
 import io.queztl.api.backup.BackupInfo;
 import io.queztl.api.backup.BackupPath;
 import io.queztl.api.backup.BackupPlace;
-import io.queztl.api.backup.BackupSchedule;
 import io.queztl.api.backup.BackupService;
 import io.queztl.api.backup.RestoreRequest;
 import io.queztl.api.backup.Retention;
@@ -29,7 +28,6 @@ import io.queztl.store.backup.Verifier;
 import java.io.IOException;
 import java.time.InstantSource;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -418,16 +416,12 @@ public final class Backups implements BackupService, AutoCloseable {
         List<String> ids = List.copyOf(resolved.ids().values());
         // Only now is the place created: later, a missing one is a missing mount.
         if (ids.size() == 1
-                && owner(ids.getFirst()) instanceof String owner
-                && !members.isOutdated(owner)) {
+                && owner(ids.getFirst()) instanceof String owner) {
             members.peer(owner).prepare(request.place());
         } else {
             peer().prepare(request.place());
         }
-        String name =
-                schedules.set(request, resolved.selection(), resolved.ids(), warnings(progress));
-        removeFromOutdated(ids, request.place());
-        return name;
+        return schedules.set(request, resolved.selection(), resolved.ids(), warnings(progress));
     }
 
     @Override
@@ -446,7 +440,6 @@ public final class Backups implements BackupService, AutoCloseable {
                         schedules.asStored(resolved.selection(), resolved.ids(), place),
                         place,
                         warnings(progress));
-        removeFromOutdated(resolved.ids().values(), place);
         if (removed.isEmpty()) {
             warnings(progress)
                     .accept(
@@ -454,38 +447,6 @@ public final class Backups implements BackupService, AutoCloseable {
                                     .formatted(selection));
         }
         return removed;
-    }
-
-    /** Removes the schedules in the folders of VMs on outdated members. */
-    private void removeFromOutdated(Collection<String> ids, @Nullable BackupPlace place)
-            throws InterruptedException {
-        for (String id : ids) {
-            if (owner(id) instanceof String owner && members.isOutdated(owner)) {
-                for (ScheduleInfo each : members.service(owner).schedules(false)) {
-                    if (each.id().equals(id)
-                            && (place == null || each.place().equals(place.toString()))) {
-                        members.service(owner).schedule(id, null);
-                    }
-                }
-            }
-        }
-    }
-
-    @Override
-    public void schedule(String vm, @Nullable BackupSchedule schedule) throws InterruptedException {
-        if (schedule == null) {
-            removeSchedules(VmSelection.of(vm), null, log);
-            return;
-        }
-        setSchedule(
-                new ScheduleRequest(
-                        null,
-                        VmSelection.of(vm),
-                        schedule.place(),
-                        schedule.everySeconds(),
-                        schedule.keep() instanceof Retention keep ? keep.nonZero() : null,
-                        null),
-                log);
     }
 
     @Override

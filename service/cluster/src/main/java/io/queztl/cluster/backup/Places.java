@@ -183,7 +183,7 @@ final class Places {
                             return claim(key, self);
                         }
                         Boolean granted = members.ask(member, peer -> peer.claim(key, self));
-                        if (granted == null && !members.isOutdated(member)) {
+                        if (granted == null) {
                             silent.add(member);
                         }
                         return granted == null || granted;

@@ -66,11 +66,13 @@ final class Schedules {
             return List.of();
         }
         List<Target> targets = new ArrayList<>(Target.of(vms));
-        targets.addAll(members.duties());
+        if (members.isFirst()) {
+targets.add(Target.ofCluster(members.clusterId()));
+}
         return Duty.of(current, targets);
     }
 
-    /** Moves the schedules that earlier versions have left in VMs' folders to the book. */
+    /** Moves the schedules that builds before 0.5.0 have stored in VMs' folders to the book. */
     private synchronized void adoptAll() {
         for (StoredVm folder : vms.folders()) {
             try {

@@ -52,11 +52,11 @@ final class SharedBook {
         return edit(own -> own.merge(other));
     }
 
-    /** Exchanges the book with all members now; returns those that should have it and do not. */
+    /** Exchanges the book with all members now; returns those that have not answered. */
     List<String> exchange() {
         List<String> missed = new ArrayList<>();
         for (String member : members.others()) {
-            if (!(members.isAlive(member) && exchange(member)) && !members.isOutdated(member)) {
+            if (!members.isAlive(member) || !exchange(member)) {
                 missed.add(member);
             }
         }
@@ -68,9 +68,7 @@ final class SharedBook {
         ScheduleBook other = members.ask(member, peer -> peer.exchange(own));
         if (other != null) {
             merge(other);
-        }
-        if (other != null || members.isOutdated(member)) {
-            asked.put(member, System.nanoTime());
+        asked.put(member, System.nanoTime());
         }
         return other != null;
     }

@@ -119,7 +119,8 @@ class SchedulesTest extends BackupsFixture {
     @Test
     void partOfARetentionThatIsOmitted_staysAsItIs() throws Exception {
         define("db", Map.of());
-        backups.schedule("db", new BackupSchedule(place, HOUR, new Retention(24, 30, 0, 0)));
+        RetentionChange both = new RetentionChange(24, 30, null, null);
+backups.setSchedule(new ScheduleRequest(null, DB, place, HOUR, both, null), _ -> {});
         schedule(DB, place, 2 * HOUR, 12);
         assertThat(only().keep()).isEqualTo(new Retention(12, 30, 0, 0));
         assertThat(printed).anyMatch(line -> line.contains("last 12, daily 30"));

@@ -79,7 +79,7 @@ class ClusterBackupTest extends ClusterFixture {
                                                 instanceof Instant last
                                         && last.isAfter(moved));
         cluster().await("the retention", () -> backups.list(place).size() == 1);
-        backups.schedule("db", null);
+        backups.removeSchedules(VmSelection.of("db"), null, _ -> {});
         assertThat(backups.schedules(true)).isEmpty();
 
         BackupInfo backup = backups.create("db", place, false, _ -> {});
