@@ -102,7 +102,7 @@ final class Metrics {
             all.counters(labels, node.call(vm.key(), new Operation.Statistics()));
             all.traffic(labels, node.call(vm.key(), new Operation.Traffic()));
         } catch (CommandException e) {
-            // The VM has just ended, or an older Queztl started it and lacks an operation.
+            // The VM has just ended.
         }
     }
 }

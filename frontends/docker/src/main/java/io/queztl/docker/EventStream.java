@@ -132,7 +132,7 @@ final class EventStream {
                 };
         Map<String, String> labels = Objects.requireNonNullElse(event.labels(), Map.of());
         String image = StoredImages.familiar(Objects.requireNonNullElse(event.image(), ""));
-        // VMs started by an older Queztl record neither labels nor image.
+        // Events that builds before 0.5.0 have stored may lack the labels and the image.
         Container container = event.labels() == null ? containers.find(event.id()) : null;
         if (container != null) {
             labels = container.labels();

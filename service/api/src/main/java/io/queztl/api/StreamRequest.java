@@ -29,8 +29,7 @@ public sealed interface StreamRequest {
      *
      * @param tailLines start this many lines before the end; null for the whole log
      * @param follow continue until the VM ends
-     * @param marked send a {@link LogMark#FRAME} before each piece of output; a node of an earlier
-     *     version sends none
+     * @param marked send a {@link LogMark#FRAME} before each piece of output
      */
     record Logs(@Nullable Long tailLines, boolean follow, boolean marked) implements StreamRequest {
         /** Requests the log without its marks. */

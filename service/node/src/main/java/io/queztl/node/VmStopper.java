@@ -129,7 +129,7 @@ final class VmStopper implements AutoCloseable {
         int grace = Operation.HostShutdown.GRACE_SECONDS;
         Answer answer = ask(new Operation.HostShutdown(), FORCE_SECONDS);
         if (answer == Answer.REFUSED) {
-            stop(StopOptions.within(grace)); // its runner may be of an earlier version
+            stop(StopOptions.within(grace)); // which resumes a VM that is paused
         } else if (answer == Answer.NONE || !awaitEnd(grace)) {
             forceStop(answer == Answer.NONE ? SILENT_SECONDS : FORCE_SECONDS);
         }

@@ -74,11 +74,6 @@ public final class ForeignErrors {
         return says(e, "command '" + command + "'");
     }
 
-    /** A node before version 0.5.0 reports that a migration was cancelled. */
-    public static boolean isEarlierCancellation(RuntimeException e, String vm) {
-        return ("the migration of VM '" + vm + "' was cancelled.").equals(e.getMessage());
-    }
-
     private static boolean says(Throwable e, String words) {
         return Reasons.of(e).toLowerCase(Locale.ROOT).contains(words.toLowerCase(Locale.ROOT));
     }

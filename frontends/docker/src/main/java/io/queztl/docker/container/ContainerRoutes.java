@@ -225,7 +225,7 @@ public final class ContainerRoutes {
         try {
             node.call(container.id(), new Operation.Suspend());
         } catch (CommandException e) {
-            // Its runner is of an earlier version, or it is migrating.
+            // It is migrating.
             node.call(container.id(), new Operation.Pause());
             container
                     .vm()

@@ -70,7 +70,10 @@ public final class ControlClient implements AutoCloseable {
         return connection;
     }
 
-    /** Returns whether a request has timed out. */
+    /** Returns the VM's name. */
+String name() { return name; }
+
+/** Returns whether a request has timed out. */
     public boolean silent() {
         return silent;
     }

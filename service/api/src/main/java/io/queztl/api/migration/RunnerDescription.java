@@ -1,5 +1,6 @@
 package io.queztl.api.migration;
 
+import io.queztl.base.QueztlVersion;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import java.util.List;
@@ -43,6 +44,10 @@ public record RunnerDescription(
      * @throws CommandException that names the first reason
      */
     public void requireMigratable(boolean sameNode) {
+if (QueztlVersion.isTooOld(version)) {
+throw new CommandException(ErrorCode.CONFLICT,
+"cannot migrate VM '%1$s': its process runs Queztl %2$s, and this node works only with %3$s or later; run 'queztl restart %1$s'.".formatted(name, version, QueztlVersion.PREVIOUS));
+}
         if (!obstacles.isEmpty()) {
             throw new CommandException(
                     ErrorCode.CONFLICT,

@@ -84,7 +84,7 @@ public final class ProcessLog implements Consumer<LogEntry> {
         try {
             if (file.toFile().length() > MAX_BYTES
                     && Files.isSameFile(file, Path.of("/proc/self/fd/" + STANDARD_ERROR))) {
-                // An earlier version starts a daemon with streams that do not append.
+                // The streams may not append, as after a shell's 2>FILE.
                 DescriptorSocket.replace(1, file);
                 DescriptorSocket.replace(STANDARD_ERROR, file);
                 moveContent(file);

@@ -224,7 +224,7 @@ public final class AccessStore implements AccessService {
 
         @Override
         public void reconcile(ClusterState state) throws InterruptedException {
-            if (own.isEmpty() || !state.supports(TokenChange.VERSION)) {
+            if (own.isEmpty()) {
                 return;
             }
             changing.lockInterruptibly();

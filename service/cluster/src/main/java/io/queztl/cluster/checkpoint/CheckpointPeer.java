@@ -1,5 +1,6 @@
 package io.queztl.cluster.checkpoint;
 
+import io.queztl.cluster.peer.Peers;
 import io.queztl.api.control.VmStream;
 import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.CheckpointCopy;
@@ -9,7 +10,7 @@ import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /** The service by which a node keeps checkpoints for other members. {@code vm} is a VM's id. */
-public interface CheckpointPeer {
+public interface CheckpointPeer extends Peers.Vital {
     /**
      * A checkpoint on a holder.
      *

@@ -332,8 +332,7 @@ final class Holder implements CheckpointPeer {
     private boolean isDispensable(String vm) {
         ClusterState state = cluster.store().current();
         if (!(state.vms().get(vm) instanceof VmRecord record)
-                || !record.placement().failsOver()
-                || state.roster().version(record.node()) < 3) {
+                || !record.placement().failsOver()) {
             return true;
         }
         try {

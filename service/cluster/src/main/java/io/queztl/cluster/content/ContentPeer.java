@@ -1,5 +1,6 @@
 package io.queztl.cluster.content;
 
+import io.queztl.cluster.peer.Peers;
 import io.queztl.api.control.VmStream;
 import io.queztl.base.CommandException;
 import io.queztl.store.transfer.Content;
@@ -9,7 +10,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** The service by which a node receives unchanging files from other members. */
-public interface ContentPeer {
+public interface ContentPeer extends Peers.Vital {
     /** Returns those of the files that the node lacks, each once. */
     List<Content> missing(List<Content> files) throws IOException;
 

@@ -229,7 +229,7 @@ final class FolderKeeper {
             return;
         }
         if (record != null && action == FolderPlan.Action.REPORT_DAMAGE) {
-            report(state, record, found.damage());
+            report(record, found.damage());
             return;
         }
         StoredVm stored = store.folder(vm);
@@ -263,13 +263,9 @@ final class FolderKeeper {
                 .formatted(vm.node());
     }
 
-    private void report(ClusterState state, VmRecord vm, @Nullable Damage damage)
-            throws IOException, InterruptedException {
+    private void report(VmRecord vm, @Nullable Damage damage) throws InterruptedException {
         Change change = new FailoverChange.ReportDamage(vm.id(), vm.epoch(), damage);
         String text = damage == null ? "its folder is intact again" : damage.on(cluster.self());
-        if (!state.supports(change.version())) {
-            throw new IOException(text + "; the VM waits until all nodes are upgraded.");
-        }
         cluster.store().commit(change);
         cluster.log().warn("VM '%s': %s.".formatted(vm.name(), text));
     }

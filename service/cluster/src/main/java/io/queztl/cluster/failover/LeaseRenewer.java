@@ -88,7 +88,6 @@ final class LeaseRenewer {
             others.removeIf(node ->
                     node.equals(cluster.self())
                             || node.equals(cluster.store().expectedLeader())
-                            || state.roster().version(node) < 3
                             || cluster.health().apply(node) == null);
             Collections.shuffle(others);
             others.stream().limit(RELAYS).forEach(node -> ways.add(new Way(node, true)));

@@ -1,11 +1,12 @@
 package io.queztl.cluster.failover;
 
+import io.queztl.cluster.peer.Peers;
 import io.queztl.store.cluster.Lease;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** What a member asks of the leader once a second, while it has VMs that fail over. */
-public interface LeaseService {
+public interface LeaseService extends Peers.Vital {
     /**
      * A granted lease.
      *

@@ -1,5 +1,7 @@
 package io.queztl.cluster.member;
 
+import io.queztl.cluster.state.ClusterState;
+import io.queztl.base.QueztlVersion;
 import io.queztl.api.access.TokenInfo;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.cluster.NodeName;
@@ -30,9 +32,10 @@ final class AdmissionService implements Admission {
     @Override
     public String join(Secret secret, Member member, int supported) throws InterruptedException {
         NodeName.require(member.name());
-        if (!member.fingerprint().matches("[0-9a-f]{64}") || supported < 1) {
-            throw CommandException.usage("invalid request to join the cluster.");
-        }
+        if (!member.fingerprint().matches("[0-9a-f]{64}") ) { throw CommandException.usage("invalid request to join the cluster."); }
+if (supported < ClusterState.PREVIOUS_VERSION) {
+throw new CommandException(ErrorCode.CONFLICT, "cannot join: the cluster needs Queztl %s or later; upgrade this node, and restart its daemon.".formatted(QueztlVersion.PREVIOUS));
+}
         NodeAddress address = NodeAddress.parse(member.address().toString());
         MemberChange.Join join =
                 new MemberChange.Join(

@@ -242,12 +242,6 @@ final class NodeSetup {
      */
     void readdress(MemberFile file, Map<String, NodeAddress> addresses) throws IOException {
         ClusterState state = new LedgerFile(folder, format).read().state();
-        if (!state.supports(new MemberChange.SetAddress(file.name(), file.address()).version())
-                && state.members().size() > 1) {
-            throw new CommandException(
-                    ErrorCode.CONFLICT,
-                    "a change of addresses needs a newer Queztl on some nodes; see 'queztl cluster status'.");
-        }
         AddressBook old = AddressBook.read(folder, file.name(), file.address());
         Map<String, NodeAddress> all = new TreeMap<>();
         state.members().forEach((name, member) -> all.put(name, old.locate(member).address()));

@@ -108,9 +108,7 @@ final class RunningMember implements AutoCloseable {
                 new Cluster(
                         file.name(),
                         local,
-                        store,
-                        peers,
-                        server,
+                        store, new SupportedPeers(peers, this::health), server,
                         this::health,
                         timeScale,
                         log,

@@ -1,5 +1,6 @@
 package io.queztl.cluster.migration;
 
+import io.queztl.base.ErrorDetail;
 import io.queztl.api.StopOptions;
 import io.queztl.api.cluster.DrainResult;
 import io.queztl.api.cluster.GroupPolicy;
@@ -143,7 +144,7 @@ final class Drain {
                                 record != null && record.isMovable()));
             } catch (CommandException e) {
                 failed.put(vm.name(), String.valueOf(e.getMessage()));
-                cancelled = MigrationErrors.isCancellation(e, vm.name());
+                cancelled = e.detail() == ErrorDetail.MIGRATION_CANCELLED;
             }
         }
     }

@@ -3,7 +3,6 @@ package io.queztl.cluster.migration;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.ErrorDetail;
-import io.queztl.linux.ForeignErrors;
 import java.nio.file.NoSuchFileException;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -33,12 +32,6 @@ final class MigrationErrors {
         return new CommandException(
                         ErrorCode.CONFLICT, "the migration of VM '%s' was cancelled.".formatted(vm))
                 .with(ErrorDetail.MIGRATION_CANCELLED);
-    }
-
-    /** Recognizes {@link #cancelled}, also from another node. */
-    static boolean isCancellation(CommandException e, String vm) {
-        return e.detail() == ErrorDetail.MIGRATION_CANCELLED
-                || ForeignErrors.isEarlierCancellation(e, vm);
     }
 
     static CommandException undecided(String vm, Migration migration, Exception cause) {

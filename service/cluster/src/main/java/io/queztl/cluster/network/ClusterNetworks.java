@@ -200,13 +200,6 @@ public final class ClusterNetworks implements NetworkService {
 
     @Override
     public @Nullable String connect(String vm, Membership membership, @Nullable String mac) {
-        // An older node would ignore these.
-        if ((membership.settings() != null || mac != null)
-                && !cluster.store().current().supports(NetworkChange.IPV6_VERSION)) {
-            throw new CommandException(
-                    ErrorCode.CONFLICT,
-                    "the settings of this endpoint need a newer Queztl on all nodes; upgrade and restart their daemons.");
-        }
         return unchecked(() -> Optional.ofNullable(owner(vm).connect(vm, membership, mac)))
                 .orElse(null);
     }

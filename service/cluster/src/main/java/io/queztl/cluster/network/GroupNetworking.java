@@ -21,9 +21,6 @@ import java.util.List;
 
 /** Chooses the addresses and published ports of groups, and asks the links about their members. */
 public final class GroupNetworking {
-    /** The version of the state that introduced groups. */
-    private static final int GROUPS_VERSION = 2;
-
     private static final int POLL_MILLIS = 50;
 
     private final Cluster cluster;
@@ -41,7 +38,7 @@ public final class GroupNetworking {
      * Chooses what a new group needs for the ports and networks of a spec. It commits nothing.
      *
      * @param askedOn the node that listens on the ports whose address only one host has
-     * @throws CommandException if an address or a port is in use, or a node cannot serve groups
+     * @throws CommandException if an address or a port is in use
      */
     public Reservation choose(String groupName, VmSpec spec, String askedOn) {
         List<Address> addresses = new ArrayList<>();
@@ -66,7 +63,7 @@ public final class GroupNetworking {
                 try {
                     Reservation chosen = Networks.forGroup(state, groupName, addresses, ports);
                     nodes.tell(nodes.members(), node -> node.sync(state.index()));
-                    nodes.tell(upgraded(state), node -> node.checkGroup(chosen));
+                    nodes.tell(nodes.members(), node -> node.checkGroup(chosen));
                     return chosen;
                 } catch (CommandException e) {
                     if (!PortChoice.mayRetry(requests, e, attempt)) {
@@ -75,13 +72,6 @@ public final class GroupNetworking {
                 }
             }
         });
-    }
-
-    /** The nodes that know of groups. If there are others, the group's commit names them. */
-    private static List<String> upgraded(ClusterState state) {
-        return state.members().keySet().stream()
-                .filter(node -> state.roster().version(node) >= GROUPS_VERSION)
-                .toList();
     }
 
     /** Unlike a VM, a group listens on the loopback address of every node. */

@@ -63,23 +63,9 @@ public final class NetworkPart implements ClusterPart {
                 cluster.store().commit(tidy);
             }
         }
-        if (!plan.groups().isEmpty()) {
-            requireNewLink();
         }
-    }
 
-    /** A link outlives an upgrade, and only the user knows when its clients may be disconnected. */
-    private void requireNewLink() throws IOException {
-        String old = link.withoutGroups();
-        if (old != null) {
-            throw new CommandException(
-                    ErrorCode.CONFLICT,
-                    "the link of node '%s' is from an earlier Queztl, and cannot serve groups; run 'kill %s' there, which disconnects the clients of its published ports, and the daemon starts a new one."
-                            .formatted(cluster.self(), old));
-        }
-    }
-
-    @Override
+@Override
     public void close() {
         try {
             link.close();
@@ -129,11 +115,8 @@ public final class NetworkPart implements ClusterPart {
         }
 
         @Override
-        public void checkGroup(Reservation group) throws IOException {
-            if (!group.equals(Reservation.NONE)) {
-                requireNewLink();
-            }
-            Map<String, NodeAddress> nodes = new HashMap<>();
+        public void checkGroup(Reservation group) {
+Map<String, NodeAddress> nodes = new HashMap<>();
             cluster.store()
                     .current()
                     .members()

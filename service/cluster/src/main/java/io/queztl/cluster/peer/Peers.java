@@ -6,6 +6,12 @@ import java.time.Duration;
 /** Reaches the services of the members' daemons, including this node's own. */
 public interface Peers {
     /**
+     * Marks a service that failover depends on. It is also called on a member whose Queztl is too
+     * old, since a refusal would pause VMs or put their data at risk.
+     */
+    interface Vital {}
+
+    /**
      * Returns a service of a member, with a time limit that suits a busy node. See {@link
      * RpcClient}.
      */

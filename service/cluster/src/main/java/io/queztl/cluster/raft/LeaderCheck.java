@@ -17,7 +17,6 @@ import java.util.concurrent.TimeUnit;
  */
 final class LeaderCheck {
     private static final int LIMIT_MILLIS = 3000;
-    private static final int SINCE_VERSION = 2;
 
     private final RaftNode node;
 
@@ -66,9 +65,6 @@ final class LeaderCheck {
     }
 
     private boolean isInTerm(Id voter, long term) {
-        if (node.replica().ledger().state().roster().version(voter.name()) < SINCE_VERSION) {
-            return true; // it lacks the call, and the cluster has no leases until it is upgraded
-        }
         try {
             return node.peers()
                             .service(voter.name(), Replication.class, node.scaled(LIMIT_MILLIS))

@@ -37,7 +37,7 @@ final class LogWitness {
             } else {
                 Log.debug(
                         LogWitness.class,
-                        "reading the mark, which an older Queztl did not write",
+                        "reading the mark, which a new voter lacks",
                         e);
             }
         }

@@ -30,6 +30,9 @@ public record ClusterState(
     /** The highest {@link Change#version} that this Queztl supports. */
     public static final int VERSION = 4;
 
+    /** The {@link #VERSION} of the previous release. A node that supports less cannot join. */
+    public static final int PREVIOUS_VERSION = 4;
+
     /** The state before the first change. */
     public static final ClusterState EMPTY =
             new ClusterState(

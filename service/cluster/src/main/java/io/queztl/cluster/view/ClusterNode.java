@@ -17,7 +17,6 @@ import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.network.ClusterNetworks;
 import io.queztl.cluster.scheduler.Explanations;
 import io.queztl.cluster.state.ClusterState;
-import io.queztl.cluster.state.NetworkChange;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.node.RoutingNode;
 import java.io.IOException;
@@ -123,23 +122,12 @@ public final class ClusterNode extends RoutingNode {
     @Override
     public VmInfo update(String vm, VmUpdate change) throws IOException, InterruptedException {
         if (change.changesDevices() || change.storage() != null) {
-            if (!cluster.store().current().supports(NetworkChange.DEVICES_VERSION)) {
-                throw new CommandException(
-                        ErrorCode.CONFLICT,
-                        "a change of devices needs a newer Queztl on some nodes; see 'queztl cluster status'.");
-            }
             return router().call(
                             vm,
                             (route, key) ->
                                     route.named(
                                             owner(Objects.requireNonNull(route.member()))
                                                     .updateDevices(key, change, cluster.self())));
-        }
-        // An older daemon would ignore the mode.
-        if (change.ha() != null && !cluster.store().current().supports(2)) {
-            throw new CommandException(
-                    ErrorCode.CONFLICT,
-                    "--ha needs a newer Queztl on some nodes; see 'queztl cluster status'.");
         }
         return router().call(
                         vm,

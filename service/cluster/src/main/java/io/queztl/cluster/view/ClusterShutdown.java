@@ -26,11 +26,6 @@ final class ClusterShutdown {
     /** See {@link FailoverService#shutDown}. */
     void run(boolean undo, Consumer<String> progress) throws InterruptedException {
         ClusterState state = cluster.store().current();
-        if (!state.supports(3)) {
-            throw new CommandException(
-                    ErrorCode.CONFLICT,
-                    "a shutdown of the cluster needs a newer Queztl on some nodes; see 'queztl cluster status'.");
-        }
         Map<String, String> failures = new ConcurrentSkipListMap<>();
         List<Thread> calls = new ArrayList<>();
         for (String node : state.members().keySet()) {

@@ -80,7 +80,7 @@ final class CommonCpu {
         if (!unknown.isEmpty()) {
             throw new CommandException(
                     ErrorCode.CONFLICT,
-                    "cannot resolve '--cpu cluster', since these nodes do not answer or run an older Queztl: %s; '--cpu %s' suits the others."
+                    "cannot resolve '--cpu cluster', since these nodes do not answer: %s; '--cpu %s' suits the others."
                             .formatted(String.join(", ", unknown), common.text()));
         }
         return common;

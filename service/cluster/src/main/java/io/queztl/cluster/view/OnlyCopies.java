@@ -10,7 +10,6 @@ import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.MemberChange;
 import io.queztl.cluster.state.VmRecord;
-import io.queztl.linux.Log;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -48,15 +47,8 @@ final class OnlyCopies {
                 .snapshotNames()
                 .forEach(name -> data.add("snapshot '%s'".formatted(name)));
         data.addAll(lastCheckpoints(cluster, member));
-        try {
-            data.addAll(cluster.peers().service(member, DataPeer.class).otherData());
-        } catch (CommandException e) {
-            if (e.code() != ErrorCode.UNAVAILABLE) {
-                throw e;
-            }
-            Log.debug(OnlyCopies.class, "a question to a member of an earlier version", e);
-        }
-        if (!data.isEmpty()) {
+        data.addAll(cluster.peers().service(member, DataPeer.class).otherData());
+if (!data.isEmpty()) {
             throw new CommandException(
                     ErrorCode.CONFLICT,
                     "node '%1$s' has the only copy of %2$s%3$s; run 'queztl cluster drain %1$s' and delete what stays, or add --force to leave it on that node."

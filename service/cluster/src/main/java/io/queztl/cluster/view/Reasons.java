@@ -1,7 +1,6 @@
 package io.queztl.cluster.view;
 
 import io.queztl.base.CommandException;
-import io.queztl.cluster.state.Change;
 import io.queztl.cluster.state.ClusterStore;
 import io.queztl.cluster.state.VmChange;
 import io.queztl.cluster.state.VmRecord;
@@ -12,16 +11,12 @@ public final class Reasons {
     private Reasons() {}
 
     /**
-     * Records why a VM has just been put on a node. If that fails, or an older member could not
-     * store it, the VM has no reason, and rebalancing leaves it alone.
+     * Records why a VM has just been put on a node. If that fails, the VM has no reason, and rebalancing leaves it alone.
      */
     public static void record(ClusterStore store, String vm, String node, VmRecord.Reason reason)
             throws InterruptedException {
-        Change change = new VmChange.ExplainVm(vm, node, reason);
         try {
-            if (store.current().supports(change.version())) {
-                store.commit(change);
-            }
+store.commit(new VmChange.ExplainVm(vm, node, reason));
         } catch (CommandException e) {
             Log.warn(
                     Reasons.class,

@@ -24,7 +24,7 @@ public interface VmOwner {
      * The load of a node.
      *
      * @param starting the ids of the new VMs that it counts, although they may not run yet
-     * @param running the ids of its persistent VMs that run; empty from a member of state version 1
+     * @param running the ids of its persistent VMs that run
      * @param cpuModel the newest named CPU model of its accelerator; null from an earlier version
      */
     record Report(

@@ -92,7 +92,16 @@ class MembershipTest extends NodesFixture {
     }
 
     @Test
-    void changeOfANewerVersion_isRefusedUntilAllMembersHaveIt() throws Exception {
+void nodeFromBeforeThePreviousRelease_cannotJoin() throws Exception {
+TestNode a = founder();
+TestNode b = node();
+b.start(ClusterState.PREVIOUS_VERSION - 1);
+refused(ErrorCode.CONFLICT, "or later; upgrade this node", () -> b.join(a.token()));
+assertThat(a.status().nodes()).hasSize(1);
+}
+
+@Test
+void changeOfANewerVersion_isRefusedUntilAllMembersHaveIt() throws Exception {
         TestNode a = founder();
         TestNode b = joined(a);
         int next = ClusterState.VERSION + 1;
@@ -115,13 +124,6 @@ class MembershipTest extends NodesFixture {
     @SecondCase
     void leaderThatHasJustLostItsMajority_refusesReads() throws Exception {
         TestNode leader = leader(joined(joined(founder())));
-        await(
-                "the versions",
-                () ->
-                        leader.store().latest().roster().versions().values().stream()
-                                        .filter(each -> each >= 2)
-                                        .count()
-                                == 3);
         leader.store().latest(); // Ratis remembers that this commit index was confirmed
         for (TestNode node : nodes) {
             if (node != leader) {

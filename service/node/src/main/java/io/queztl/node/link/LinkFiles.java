@@ -31,11 +31,8 @@ record LinkFiles(Path folder) {
         return folder.resolve("link.applied");
     }
 
-    /**
-     * The process id of a link that supports groups, then a line for each drained member. A link of
-     * an earlier version does not write it.
-     */
-    Path groups() {
+    /** The link's process id, then a line for each drained member of a group. */
+Path groups() {
         return folder.resolve("link.groups");
     }
 

@@ -99,14 +99,6 @@ public final class LinkProcess implements AutoCloseable {
         return lines(files.groups()).contains(Link.digits(Link.key(vmId)));
     }
 
-    /** Returns the process id of a link that is too old to serve groups, or null. */
-    public @Nullable String withoutGroups() throws IOException {
-        List<String> pid = lines(files.pid());
-        return pid.isEmpty() || lines(files.groups()).contains(pid.getFirst()) || !isRunning()
-                ? null
-                : pid.getFirst();
-    }
-
     private static List<String> lines(Path file) throws IOException {
         try {
             return Files.readAllLines(file);

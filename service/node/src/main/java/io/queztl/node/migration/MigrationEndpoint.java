@@ -14,7 +14,6 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
-import io.queztl.linux.ForeignErrors;
 import io.queztl.store.vm.IncomingLock;
 import io.queztl.store.vm.MigrationFiles;
 import io.queztl.store.vm.Place;
@@ -222,19 +221,10 @@ public final class MigrationEndpoint {
         }
         try (ControlClient client = ControlClient.connect(RuntimeFolder.of(home), vm.title())) {
             return Operations.ask(client, operation);
-        } catch (CommandException e) {
-            if (!ForeignErrors.isUnknownControlCommand(e, Operations.name(operation))) {
-                throw e;
-            }
-            throw new CommandException(
-                    ErrorCode.CONFLICT,
-                    "cannot migrate VM '%s': it was started by a Queztl without live migration; stop it and start it again."
-                            .formatted(vm.title()),
-                    e);
         }
-    }
+}
 
-    /** Like {@link #ask}; null if the source of the migration has exited, or is exiting. */
+/** Like {@link #ask}; null if the source of the migration has exited, or is exiting. */
     private <R extends Record> @Nullable R askIfRunning(
             StoredVm vm, String migration, Operation<R> operation) throws InterruptedException {
         long deadline = System.nanoTime() + LOCK_TIMEOUT.toNanos();

@@ -96,7 +96,7 @@ public final class ContainerFreezer {
         return earlierNanos + (suspended ? current.getAsLong() : 0);
     }
 
-    /** An agent of an earlier version does not answer. */
+    /** The agent of an old snapshot does not answer. */
     private static boolean await(CompletableFuture<Boolean> answer, long millis)
             throws InterruptedException {
         try {

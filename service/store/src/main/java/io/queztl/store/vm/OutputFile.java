@@ -13,8 +13,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the frames that earlier versions write to a container's file {@code output} ({@code
- * docs/formats/vms.md}), also while one of their runners still does.
+ * Reads the frames that builds before 0.5.0 stored in a container's file {@code output} ({@code docs/formats/vms.md}).
  */
 final class OutputFile implements Closeable {
     /** The most data in a frame. */

@@ -19,8 +19,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Reads an {@link OutputLog}, also while it is written or deleted: first the frames of its {@link
  * OutputFile}, then the command's bytes in the log. No output is in both, since the runners that
- * write frames mark nothing as the command's. Such a runner may still be running, so the position
- * stays among the frames until the log has yielded something.
+ * wrote frames marked nothing as the command's.
  */
 public final class OutputReader implements Closeable {
     /** Added to an offset in the log to give a position; smaller positions are among the frames. */
@@ -76,16 +75,15 @@ public final class OutputReader implements Closeable {
 
     /** The next frame; null if there is none yet. */
     public OutputLog.@Nullable Frame next() throws IOException {
-        // The log first: once it has a piece, no more frames are written.
-        long length = pieces.isEmpty() ? log.length() : 0;
-        while (pieces.isEmpty() && scanned < length) {
-            scan(Math.min(length, scanned + OutputFile.MAX));
-        }
         if (position < IN_LOG && frames.next() instanceof OutputLog.Frame frame) {
             position = frames.position();
             return frame;
         }
-        Piece piece = pieces.poll();
+        long length = pieces.isEmpty() ? log.length() : 0;
+while (pieces.isEmpty() && scanned < length) {
+scan(Math.min(length, scanned + OutputFile.MAX));
+}
+Piece piece = pieces.poll();
         if (piece == null) {
             return null;
         }

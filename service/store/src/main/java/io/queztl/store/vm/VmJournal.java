@@ -112,7 +112,7 @@ public final class VmJournal {
 
     /** Records a warning about this node. */
     public void noteWarning(String message) {
-        // Without labels, Docker's engine of an earlier version looks for a container.
+        // Without labels, Docker's engine would look for a container.
         append(
                 RecordJson.PLAIN.write(
                         new VmEvent(

@@ -126,20 +126,6 @@ class OutputLogTest {
     }
 
     @Test
-    void follower_seesAnEarlierVersionsRunner_andThenItsSuccessor() throws IOException {
-        runOldVersion();
-        try (OutputReader reader = new OutputReader(vm)) {
-            assertThat(read(reader)).hasSize(2);
-            long end = reader.position();
-            append(OutputLog.file(vm), OLD_OUTPUT.substring(0, 40));
-            run(log -> print(log, Source.OUTPUT, "new\n"));
-
-            assertThat(read(reader)).containsExactly("OUTPUT old\n", "OUTPUT new\n");
-            assertThat(readFrom(end)).containsExactly("OUTPUT old\n", "OUTPUT new\n");
-        }
-    }
-
-    @Test
     void readerOpenedBeforeTheStart_outlivesTheFiles() throws IOException {
         try (OutputReader reader = new OutputReader(vm)) {
             assertThat(reader.next()).isNull();

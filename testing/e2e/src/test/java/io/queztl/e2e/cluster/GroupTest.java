@@ -7,7 +7,6 @@ import io.queztl.api.GroupService;
 import io.queztl.api.cluster.GroupEvent;
 import io.queztl.api.cluster.GroupInfo;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.json.Json;
 import io.queztl.e2e.daemon.Api;
 import io.queztl.e2e.daemon.Browser;
@@ -188,7 +187,6 @@ class GroupTest extends ClusterFixture {
     @LongTest
     void memberIsDeafOrMigrates_orADaemonIsKilled_noRequestFails() throws Exception {
         createNetwork();
-        replaceALinkWithoutGroups();
         // The health check notices nothing, so the link alone must avoid the deaf member.
         node(1).done(
                         create(
@@ -233,15 +231,6 @@ class GroupTest extends ClusterFixture {
         }
         node(1).done("group", "scale", "web", "0");
         assertThatThrownBy(() -> get("/")).isInstanceOf(SocketException.class);
-    }
-
-    /** A link of an earlier version differs from the outside only in that it lacks a file. */
-    private void replaceALinkWithoutGroups() throws Exception {
-        Files.delete(RuntimeFolder.of(cluster().home(2)).path().resolve("link.groups"));
-        ProcessHandle link = cluster().processes(2, "LinkEntry").getFirst();
-        node(1).refused(CONFLICT, "run 'kill %d' there".formatted(link.pid()), create("web"));
-        link.destroy();
-        link.onExit().join();
     }
 
     @Test

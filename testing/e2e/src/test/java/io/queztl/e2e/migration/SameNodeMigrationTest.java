@@ -4,15 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.api.StopOptions;
 import io.queztl.api.VmInfo;
-import io.queztl.api.control.ControlException;
-import io.queztl.api.control.ControlServer;
-import io.queztl.api.spec.Restart;
-import io.queztl.base.files.RuntimeFolder;
 import io.queztl.node.DaemonClient;
-import io.queztl.store.vm.StoredVm;
-import io.queztl.store.vm.VmLock;
-import io.queztl.store.vm.VmMetadata;
-import io.queztl.store.vm.VmStore;
 import io.queztl.testkit.LongTest;
 import java.io.InputStream;
 import java.net.Proxy;
@@ -60,23 +52,6 @@ class SameNodeMigrationTest extends TwoHostsFixture {
         assertThat(followed).hasSameBinaryContentAs(a.node.store().get(id).log());
         assertThat(waiting.getInputStream()).hasContent("7\n");
         assertThat(a.events(id)).containsExactly("start", "migrate", "end");
-    }
-
-    @Test
-    void processOfAnOlderQueztl_isRefused() throws Exception {
-        VmStore store = a.node.store();
-        StoredVm vm =
-                store.name(store.create(VmMetadata.now(Restart.NO), "{\"version\":1}"), "old");
-        RuntimeFolder sockets = RuntimeFolder.of(a.node.home());
-        ControlServer.Handler old =
-                (command, arguments, connection) -> {
-                    throw new ControlException(
-                            "there is no command '%s'; there are info, stats.".formatted(command));
-                };
-        try (VmLock _ = VmLock.take(vm);
-                ControlServer _ = new ControlServer(sockets, sockets.listen("old"), old).start()) {
-            a.cli.refused(12, "a Queztl without live migration", "migrate", "old");
-        }
     }
 
     @Test

@@ -69,7 +69,7 @@ final class Delegations {
         this.gate = gate;
     }
 
-    /** Sets whether the guest's agent can recall a file; one of an earlier version cannot. */
+    /** Sets whether the guest's agent can recall a file; one from a snapshot before 0.5.0 cannot. */
     synchronized void setRecallable(boolean value) {
         recallable = value;
     }
