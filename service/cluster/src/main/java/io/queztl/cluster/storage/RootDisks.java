@@ -32,8 +32,6 @@ import io.queztl.store.transfer.ContentStore;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
 import io.queztl.vmm.config.DiskConfig;
-import io.queztl.vmm.config.DisplayConfig;
-import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Map;
@@ -229,13 +227,8 @@ public final class RootDisks {
             return new Source(guest.image(), store.rawDisk(image), ImageMetadata.of(image));
         }
         if (spec.guest() instanceof Guest.Debian guest && guest.persist() == null) {
-            DebianImage debian =
-                    !spec.devices(DisplayConfig.class).isEmpty()
-                            ? DebianImage.obtainForScreen(cache, steps)
-                            : spec.devices(ShareConfig.class).isEmpty()
-                                    ? DebianImage.obtain(cache, steps)
-                                    : DebianImage.obtainForShares(cache, steps);
-            return new Source("Debian", debian.disk(), Map.of());
+            DebianImage debian = DebianImage.obtain(cache, steps);
+return new Source("Debian", debian.disk(), Map.of());
         }
         if (spec.guest() instanceof Guest.Distro guest && guest.persist() == null) {
             DistroImage image = new DistroImage(Distro.named(guest.name()), cluster.home());

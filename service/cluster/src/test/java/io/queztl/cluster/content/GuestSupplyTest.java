@@ -21,7 +21,6 @@ import io.queztl.guests.oci.Blob;
 import io.queztl.guests.oci.ImageBlobs;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.stock.StockGuest;
-import io.queztl.guests.stock.StockModules;
 import io.queztl.node.LocalNode;
 import io.queztl.store.transfer.Content;
 import io.queztl.store.transfer.ContentStore;
@@ -115,10 +114,7 @@ final class GuestSupplyTest {
         supply(new Guest.Stock(null, LINUX), meter());
         List<String> steps = new ArrayList<>();
         StockGuest arrived =
-                StockGuest.obtainWith(
-                        CacheFolder.of(second),
-                        StockGuest.Flavour.CLOUD,
-                        StockModules.VIRTIO_FS,
+                StockGuest.obtain(CacheFolder.of(second),
                         steps::add);
         assertThat(steps).isEmpty();
         assertThat(Files.mismatch(arrived.kernel(), original.kernel())).isEqualTo(-1);

@@ -18,7 +18,6 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Locale;
 import java.util.Properties;
 import java.util.UUID;
@@ -45,12 +44,6 @@ public record DebianImage(Path disk, String release, long bytes) {
     /** The version of the recipe; an image of another version is rebuilt. */
     private static final String VERSION = "4";
 
-    /** An older version that is still usable, but has no driver for a screen. */
-    private static final String WITHOUT_SCREEN = "3";
-
-    /** An older version that is still usable, but has no kernel with 9P. */
-    private static final String WITHOUT_SHARES = "2";
-
     private static final long MAX_CONTENT_BYTES = 4L << 30;
 
     /** The image in the cache or else in a bundle, or null if there is none. */
@@ -71,7 +64,7 @@ public record DebianImage(Path disk, String release, long bytes) {
     /** Obtains the image, and copies it into an empty folder, with holes for its zeros. */
     public static void export(CacheFolder cache, Path target, Consumer<String> progress)
             throws IOException {
-        Path disk = obtainForScreen(cache, progress).disk;
+        Path disk = obtain(cache, progress).disk;
         SparseCopy.copyFile(disk, target.resolve("disk.raw"));
         Files.copy(disk.resolveSibling(PROPERTIES), target.resolve(PROPERTIES));
     }
@@ -85,18 +78,6 @@ public record DebianImage(Path disk, String release, long bytes) {
     public static DebianImage obtain(CacheFolder cache, Consumer<String> progress) {
         DebianImage image = cached(cache);
         return image != null ? image : locked(cache, progress, false);
-    }
-
-    /** Like {@link #obtain}, but rebuilds an older image that has no kernel with 9P. */
-    public static DebianImage obtainForShares(CacheFolder cache, Consumer<String> progress) {
-        boolean old = WITHOUT_SHARES.equals(facts(folder(cache)).getProperty("version"));
-        return old ? build(cache, progress) : obtain(cache, progress);
-    }
-
-    /** Like {@link #obtain}, but rebuilds an older image that has no driver for a screen. */
-    public static DebianImage obtainForScreen(CacheFolder cache, Consumer<String> progress) {
-        boolean current = VERSION.equals(facts(folder(cache)).getProperty("version"));
-        return current || cached(cache) == null ? obtain(cache, progress) : build(cache, progress);
     }
 
     /** Builds the image from the current packages. */
@@ -130,8 +111,7 @@ public record DebianImage(Path disk, String release, long bytes) {
     private static @Nullable DebianImage read(Path folder) {
         Properties facts = facts(folder);
         boolean whole =
-                List.of(VERSION, WITHOUT_SCREEN, WITHOUT_SHARES)
-                                .contains(facts.getProperty("version", ""))
+                VERSION.equals(facts.getProperty("version"))
                         && facts.getProperty("bytes", "").matches("[0-9]{1,18}")
                         && Files.isRegularFile(folder.resolve("disk.raw"))
                         && folder.resolve("disk.raw").toFile().length() > 0;

@@ -211,33 +211,6 @@ final class KernelPackages {
     }
 
     /**
-     * Indexes modules that an earlier version cached without an index. That version supported only
-     * Debian 12, and did not extract the file system modules, which are built into the cloud
-     * kernel. Missing drivers are left out of the index, which makes it {@linkplain
-     * StockModules#complete incomplete}.
-     */
-    static void adopt(Path modules, boolean cloud) throws IOException {
-        KernelPackages work = new KernelPackages(modules);
-        List<Path> files;
-        try (Stream<Path> all = Files.list(modules)) {
-            files = all.filter(file -> file.toString().endsWith(".ko")).toList();
-        }
-        for (Path file : files) {
-            String name = String.valueOf(file.getFileName());
-            work.keep(name(name.substring(0, name.length() - 3)), Files.readAllBytes(file));
-        }
-        if (cloud) {
-            work.builtIn.addAll(StockModules.FILE_SYSTEM);
-        }
-        Properties index = work.index();
-        index.entrySet()
-                .removeIf(driver ->
-                        StockModules.NONE.equals(driver.getValue())
-                                && !(cloud && StockModules.SHARE.contains(driver.getKey())));
-        work.write(index);
-    }
-
-    /**
      * Writes the index for a kernel without modules.
      *
      * @param builtIn the lines of its {@code modules.builtin}; null if all drivers are built in

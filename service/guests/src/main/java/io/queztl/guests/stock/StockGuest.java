@@ -124,66 +124,23 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         return obtain(cache, AptSources.of(cache.home()), flavour, progress);
     }
 
-    /**
-     * Like {@link #obtain}, but fetches again if an earlier version cached the kernel without these
-     * drivers of {@link StockModules}.
-     */
-    public static StockGuest obtainWith(
-            CacheFolder cache, Flavour flavour, List<String> drivers, Consumer<String> progress) {
-        return obtain(cache, AptSources.of(cache.home()), flavour, drivers, progress);
-    }
-
     /** Finds or fetches the files, using the given apt sources. */
     static StockGuest obtain(
             CacheFolder cache, AptSources sources, Flavour flavour, Consumer<String> progress) {
-        return obtain(cache, sources, flavour, List.of(), progress);
-    }
-
-    static StockGuest obtain(
-            CacheFolder cache,
-            AptSources sources,
-            Flavour flavour,
-            List<String> drivers,
-            Consumer<String> progress) {
         String name = flavour.folder + sources.key();
         Path folder = folder(cache, name);
-        StockGuest cached = cached(folder, drivers);
-        if (cached != null) {
-            return cached;
-        }
-        if (!folder.equals(cache.root().resolve(name))
-                && read(folder) instanceof StockGuest bundled) {
-            // A bundle of an earlier version: it lacks these drivers, and is never written to.
-            return bundled;
-        }
-        try {
-            return cache.locked(
-                    name,
-                    progress,
-                    () -> {
-                        deleteUnbootable(folder, progress);
-                        StockGuest old = adopted(folder, flavour);
-                        URL artifact = Bundles.inArtifact(name + "/" + PROPERTIES);
-                        if (artifact != null && cached(folder, drivers) == null) {
-                            adopt(folder, work -> Bundles.unpack(artifact, work));
-                        }
-                        StockGuest meanwhile = cached(folder, drivers);
-                        if (meanwhile != null) {
-                            return meanwhile;
-                        }
-                        try {
-                            return fetch(folder, cache.home(), sources, flavour, progress);
-                        } catch (IOException e) {
-                            if (old == null) {
-                                throw e;
-                            }
-                            progress.accept(
-                                    "cannot fetch a newer kernel (%s); using the cached one"
-                                            .formatted(Reasons.of(e)));
-                            return old;
-                        }
-                    });
-        } catch (IOException e) {
+        if (cached(folder) instanceof StockGuest cached) {
+return cached;
+}
+try {
+return cache.locked(name, progress, () -> {
+URL artifact = Bundles.inArtifact(name + "/" + PROPERTIES);
+if (artifact != null && cached(folder) == null) {
+adopt(folder, work -> Bundles.unpack(artifact, work));
+}
+return cached(folder) instanceof StockGuest meanwhile ? meanwhile : fetch(folder, cache.home(), sources, flavour, progress);
+});
+} catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
                     "cannot fetch Debian's kernel and busybox: %s, or %s."
@@ -254,14 +211,14 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
     /**
      * Obtains a flavour, and copies it with all drivers and its {@link Provenance} into a folder.
      *
-     * @return false, with nothing copied, if an earlier version cached it without those
+     * @return false, with nothing copied, if the cache lacks its provenance, as it does for a kernel from another node
      */
     public static boolean export(
             CacheFolder cache, Flavour flavour, Path target, Consumer<String> progress)
             throws IOException {
         StockGuest guest = obtain(cache, flavour, progress);
         if (!Files.isDirectory(guest.licenses())
-                || !StockModules.complete(guest.modules, List.copyOf(StockModules.drivers()))) {
+                ) {
             return false;
         }
         for (Path part : guest.parts()) {
@@ -285,7 +242,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
     /** Returns the cached files of a flavour, which are in one folder; none if it is incomplete. */
     public static List<Path> cachedFiles(CacheFolder cache, Flavour flavour) throws IOException {
         Path folder = folder(cache, flavour.folder + AptSources.of(cache.home()).key());
-        StockGuest guest = cached(folder, List.of());
+        StockGuest guest = cached(folder);
         if (guest == null) {
             return List.of();
         }
@@ -302,15 +259,15 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
             throws IOException {
         String name = flavour.folder + AptSources.of(cache.home()).key();
         Path folder = folder(cache, name);
-        cache.locked(name, () -> cached(folder, List.of()) != null || adopt(folder, files));
+        cache.locked(name, () -> cached(folder) != null || adopt(folder, files));
     }
 
     private static boolean adopt(Path folder, FolderWriter files) throws IOException {
         Path work = WorkFolder.make(folder, "apt");
         try {
             files.write(work);
-            StockGuest guest = cached(work, List.of());
-            if (guest == null) {
+            // A backup may hold a kernel that lacks drivers; it is restored, and replaced at its use.
+if (!(readAny(work) instanceof StockGuest guest) || !StockModules.complete(guest.modules)) {
                 throw new IOException("the files of the stock kernel are incomplete");
             }
             FileTrees.deleteQuietly(folder.resolve(PROPERTIES));
@@ -335,54 +292,20 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
     /** Returns the folder of that name in a bundle, or else the cache's. */
     private static Path folder(CacheFolder cache, String name) {
         Path bundled =
-                Bundles.find(cache.home(), name, folder -> cached(folder, List.of()) != null);
+                Bundles.find(cache.home(), name, folder -> cached(folder) != null);
         return bundled != null ? bundled : cache.folder(name);
     }
 
-    private static @Nullable StockGuest cached(Path folder, List<String> drivers) {
-        StockGuest guest = read(folder);
-        return guest != null && StockModules.complete(guest.modules, drivers) ? guest : null;
-    }
+    private static @Nullable StockGuest cached(Path folder) {
+return read(folder) instanceof StockGuest guest && StockModules.complete(guest.modules) ? guest : null;
+}
 
-    /**
-     * Returns what an earlier version cached. It may lack modules, but is a fallback if nothing can
-     * be fetched.
-     */
-    private static @Nullable StockGuest adopted(Path folder, Flavour flavour) throws IOException {
-        StockGuest guest = read(folder);
-        if (guest == null) {
-            return null;
-        }
-        if (Files.notExists(guest.modules.resolve(StockModules.INDEX))) {
-            KernelPackages.adopt(guest.modules, flavour == Flavour.CLOUD);
-        }
-        return guest;
-    }
+/** Unlike {@link #cached}, this does not look for the file of each module. */
+private static @Nullable StockGuest read(Path folder) {
+return readAny(folder) instanceof StockGuest guest && StockModules.isUsable(guest.modules) ? guest : null;
+}
 
-    /** Earlier versions cached a kernel even if they had not found its list of built-in drivers. */
-    private static void deleteUnbootable(Path folder, Consumer<String> progress) {
-        if (readAny(folder) instanceof StockGuest guest && guest.isUnbootable()) {
-            progress.accept(
-                    "deleting the cached Linux %s, which lacks drivers".formatted(guest.release));
-            Stream.concat(guest.parts().reversed().stream(), Stream.of(guest.unpacked()))
-                    .filter(part -> folder.normalize().equals(part.normalize().getParent()))
-                    .forEach(FileTrees::deleteQuietly);
-        }
-    }
-
-    private boolean isUnbootable() {
-        try {
-            return !StockModules.lacking(StockModules.index(modules)).isEmpty();
-        } catch (IOException e) {
-            return false; // the earliest versions wrote no index
-        }
-    }
-
-    private static @Nullable StockGuest read(Path folder) {
-        return readAny(folder) instanceof StockGuest guest && !guest.isUnbootable() ? guest : null;
-    }
-
-    private static @Nullable StockGuest readAny(Path folder) {
+private static @Nullable StockGuest readAny(Path folder) {
         Properties p = new Properties();
         try (InputStream in = Files.newInputStream(folder.resolve(PROPERTIES))) {
             p.load(in);
@@ -410,7 +333,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
     private static String newestPackage(PackageSource packages, Flavour flavour, Path folder)
             throws IOException {
         String usual = packages.update(flavour.packages);
-        if (read(folder) instanceof StockGuest cached && cached.release.startsWith("6.1.")) {
+        if (readAny(folder) instanceof StockGuest cached && cached.release.startsWith("6.1.")) {
             return usual;
         }
         String newer = usual.replace("linux-image-", "linux-image-6.12-");

@@ -100,31 +100,28 @@ public final class StockModules {
         return ESSENTIAL.stream().filter(driver -> NONE.equals(index.get(driver))).toList();
     }
 
-    /**
-     * Whether the folder holds every driver's modules, as far as the kernel's packages have them.
-     *
-     * @param needed those of {@link PciDrivers}, {@link EngineModules}, {@link #VIRTIO_FS} and
-     *     {@link #SCREEN} that are required: earlier versions did not extract them
-     */
-    static boolean complete(Path folder, List<String> needed) {
-        try {
-            Properties index = index(folder);
-            Set<String> drivers = drivers();
-            VIRTIO_FS.forEach(drivers::remove);
-            SCREEN.forEach(drivers::remove);
-            EngineModules.DRIVERS.forEach(drivers::remove);
-            PciDrivers.ALL.forEach(drivers::remove);
-            drivers.addAll(needed);
-            return index.keySet().containsAll(drivers)
-                    && drivers.stream()
-                            .flatMap(driver -> load(index, driver).stream())
-                            .allMatch(name -> Files.isRegularFile(folder.resolve(name)));
-        } catch (IOException e) {
-            return false;
-        }
-    }
+    /** Whether the folder's index accounts for all {@link #drivers}, and has the essential ones. */
+static boolean isUsable(Path folder) {
+try {
+Properties index = index(folder);
+return index.keySet().containsAll(drivers()) && lacking(index).isEmpty();
+} catch (IOException e) {
+return false;
+}
+}
 
-    /**
+/** Whether the folder holds every module that its index names. */
+static boolean complete(Path folder) {
+try {
+Properties index = index(folder);
+return index.stringPropertyNames().stream().flatMap(driver -> load(index, driver).stream())
+.allMatch(name -> Files.isRegularFile(folder.resolve(name)));
+} catch (IOException e) {
+return false;
+}
+}
+
+/**
      * Returns the files to load for some kinds of device.
      *
      * @param folder {@link StockGuest#modules}

@@ -324,10 +324,7 @@ class MirrorPackagesTest {
                 .startsWith(export)
                 .hasBinaryContent(DebFile.kernel("6.1.9-1"));
         assertThat(
-                        StockGuest.obtainWith(
-                                        cache(),
-                                        StockGuest.Flavour.GENERIC,
-                                        StockModules.SCREEN,
+                        StockGuest.obtain(cache(), StockGuest.Flavour.GENERIC,
                                         progress::add)
                                 .kernel())
                 .hasBinaryContent(DebFile.kernel("7-amd64"));
@@ -357,7 +354,7 @@ class MirrorPackagesTest {
 
         environment.put(Bundles.VARIABLE, export.toString());
         assertThat(DebianImage.remove(cache())).isFalse();
-        assertThat(DebianImage.obtainForScreen(cache(), _ -> {}).disk())
+        assertThat(DebianImage.obtain(cache(), _ -> {}).disk())
                 .startsWith(export)
                 .hasBinaryContent(disk);
     }

@@ -1,5 +1,6 @@
 package io.queztl.guests.stock;
 
+import java.util.Properties;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -100,59 +101,6 @@ class StockGuestTest {
         progress.clear();
         assertThat(obtain(StockGuest.Flavour.CLOUD)).isEqualTo(guest);
         assertThat(progress).isEmpty();
-    }
-
-    /** As fetched by versions without an index of modules: no package is there any more. */
-    @Test
-    void cacheOfAnEarlierVersion_isUsedAgain() throws Exception {
-        StockGuest cloud = earlier(StockGuest.Flavour.CLOUD, "debian");
-        assertThat(progress).isEmpty();
-        assertThat(names(cloud, StockModules.ENTROPY))
-                .containsExactly("virtio.ko", "virtio_pci.ko", "virtio_rng.ko");
-        assertThat(names(cloud, StockModules.DISK)).endsWith("virtio_blk.ko");
-        assertThatThrownBy(() -> names(cloud, StockModules.SHARE))
-                .hasMessageContaining("lacks the driver 9p");
-        assertThat(obtain(StockGuest.Flavour.CLOUD)).isEqualTo(cloud);
-
-        // Its kernel has the file system of disks as a module, which was not kept.
-        StockGuest generic = earlier(StockGuest.Flavour.GENERIC, "debian-generic");
-        assertThat(progress).last().asString().contains("using the cached one");
-        assertThat(names(generic, StockModules.SHARE)).endsWith("9p.ko", "9pnet_virtio.ko");
-        publishBusybox();
-        publish("linux-image-amd64", "linux-image-6.1.0-10-amd64 (= 1)", "", Map.of());
-        publish("linux-image-6.1.0-10-amd64", "kmod", ".xz", DebFile.wholeKernel("6.1.0-10-amd64"));
-        assertThat(obtain(StockGuest.Flavour.GENERIC).release()).isEqualTo("6.1.0-10-amd64");
-    }
-
-    private StockGuest earlier(StockGuest.Flavour flavour, String name) throws IOException {
-        Path cache = folder.resolve("cache/" + name + sources().key());
-        Path modules = Files.createDirectories(cache.resolve("modules-6.1.0-9"));
-        for (String driver : StockModules.drivers()) {
-            boolean there =
-                    !StockModules.FILE_SYSTEM.contains(driver)
-                            && (flavour == StockGuest.Flavour.GENERIC
-                                    || !StockModules.SHARE.contains(driver));
-            if (there) {
-                String file = driver.replace("virtio_rng", "virtio-rng") + ".ko";
-                Files.write(modules.resolve(file), DebFile.module("virtio"));
-            }
-        }
-        Files.write(modules.resolve("virtio.ko"), DebFile.module(""));
-        Files.writeString(cache.resolve("vmlinuz-6.1.0-9"), "kernel");
-        Files.writeString(cache.resolve("busybox"), "busybox");
-        Files.writeString(
-                cache.resolve("stock.properties"),
-                """
-                release=6.1.0-9
-                kernel=vmlinuz-6.1.0-9
-                kernel.bytes=6
-                modules=modules-6.1.0-9
-                busybox=busybox
-                busybox.bytes=7
-                """);
-        StockGuest guest = obtain(flavour);
-        assertThat(guest.kernel()).hasContent("kernel");
-        return guest;
     }
 
     /** Modules below /usr/lib, compressed; the bus is built in. */
@@ -296,21 +244,20 @@ class StockGuestTest {
                 .isDirectoryNotContaining("glob:**/*{vmlinuz,modules,busybox,stock.}*");
     }
 
-    @Test
-    void cachedKernelWithoutItsBuiltInDrivers_isReplaced_andIsNoFallback() throws Exception {
-        publishSplit();
-        StockGuest guest = obtain(StockGuest.Flavour.CLOUD);
-        Path index = guest.modules().resolve(StockModules.INDEX);
-        String broken = Files.readString(index).replace("=\n", "=-\n");
-        Files.writeString(index, broken);
-        assertThat(names(obtain(StockGuest.Flavour.CLOUD), StockModules.CONSOLE)).isEmpty();
+    @ParameterizedTest
+@CsvSource({"(?m)=$, =-", "(?m)^virtio_gpu=, #"})
+void cachedKernelThatLacksDrivers_isFetchedAgain(String entry, String replacement) throws Exception {
+publishSplit();
+Path modules = obtain(StockGuest.Flavour.CLOUD).modules();
+Path index = modules.resolve(StockModules.INDEX);
+Properties whole = StockModules.index(modules);
+Files.writeString(index, Files.readString(index).replaceAll(entry, replacement));
+assertThat(StockModules.index(modules)).isNotEqualTo(whole);
 
-        Files.writeString(index, broken);
-        packages = new DebRepository(folder);
-        assertNothingIsCached("was not found");
-    }
+assertThat(StockModules.index(obtain(StockGuest.Flavour.CLOUD).modules())).isEqualTo(whole);
+}
 
-    @Test
+@Test
     void sourcesWithoutAKernel_areNamedAsTheCause() throws Exception {
         publishBusybox();
         assertThatThrownBy(() -> obtain(StockGuest.Flavour.CLOUD))

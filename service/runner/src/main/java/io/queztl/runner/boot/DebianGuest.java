@@ -166,13 +166,7 @@ public final class DebianGuest {
         return RootDisk.persistent(image, ImageFormat.RAW, persist, home);
     }
 
-    private Path image(CacheFolder cache, Consumer<String> progress) {
-        if (devices.hasScreen()) {
-            return DebianImage.obtainForScreen(cache, progress).disk();
-        }
-        return (devices.flavour() == StockGuest.Flavour.GENERIC
-                        ? DebianImage.obtainForShares(cache, progress)
-                        : DebianImage.obtain(cache, progress))
-                .disk();
+    private static Path image(CacheFolder cache, Consumer<String> progress) {
+        return DebianImage.obtain(cache, progress).disk();
     }
 }

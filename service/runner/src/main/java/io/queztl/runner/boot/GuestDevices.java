@@ -9,7 +9,6 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.guests.stock.OpenClDriver;
-import io.queztl.guests.stock.PciDrivers;
 import io.queztl.guests.stock.ShareScript;
 import io.queztl.guests.stock.StockGuest;
 import io.queztl.guests.stock.StockModules;
@@ -148,33 +147,24 @@ public record GuestDevices(
     }
 
     /**
-     * Fetches the drivers of Debian's kernel for a screen, assigned devices and virtio-fs as
-     * needed. If an earlier version fetched the kernel without virtio-fs and the host is offline
-     * now, the shares use 9P, as they did then.
-     */
+     * Adapts to the drivers that Debian's kernel has: takes the generic kernel if the cloud kernel lacks one, and 9P for the shares if virtio-fs is missing.
+ */
     GuestDevices withDrivers(Home home, Guest.Linux linux, Consumer<String> progress) {
         if (cloudKernelLacksDriver(home, linux, progress)) {
             return new GuestDevices(all, root, mounts, agent, piped, prebooted, true)
                     .withDrivers(home, linux, progress);
         }
-        if (hasScreen() && GuestKernel.custom(home, linux) == null) {
-            fetchScreenDrivers(home, progress);
-        }
-        if (hasAssigned() && GuestKernel.custom(home, linux) == null) {
-            StockGuest _ =
-                    StockGuest.obtainWith(
-                            CacheFolder.of(home), flavour(), PciDrivers.ALL, progress);
-        }
-        if (!uses(Protocol.VIRTIOFS) || GuestKernel.custom(home, linux) != null) {
-            return this;
-        }
-        StockGuest guest =
-                StockGuest.obtainWith(
-                        CacheFolder.of(home), flavour(), StockModules.VIRTIO_FS, progress);
-        return StockModules.has(guest.modules(), StockModules.VIRTIO_FS) ? this : withNineP();
-    }
+        if (!(hasScreen() || uses(Protocol.VIRTIOFS)) || GuestKernel.custom(home, linux) != null) {
+return this;
+}
+Path modules = StockGuest.obtain(CacheFolder.of(home), flavour(), progress).modules();
+if (hasScreen() && !StockModules.has(modules, StockModules.SCREEN)) {
+throw new CommandException(ErrorCode.HOST_FAILURE, "the stock kernel has no driver for a screen; name a kernel with --kernel.");
+}
+return uses(Protocol.VIRTIOFS) && !StockModules.has(modules, StockModules.VIRTIO_FS) ? withNineP() : this;
+}
 
-    /** Unlike Debian's, Ubuntu's has no drivers for the watchdog and pvpanic. */
+/** Unlike Debian's, Ubuntu's has no drivers for the watchdog and pvpanic. */
     private boolean cloudKernelLacksDriver(
             Home home, Guest.Linux linux, Consumer<String> progress) {
         boolean watchdog = has(WatchdogConfig.class);
@@ -187,18 +177,6 @@ public record GuestDevices(
         Path modules = StockGuest.obtain(CacheFolder.of(home), progress).modules();
         return watchdog && !StockModules.has(modules, StockModules.WATCHDOG)
                 || panic && !StockModules.has(modules, StockModules.PANIC);
-    }
-
-    /** Earlier versions did not keep these drivers when they fetched the kernel. */
-    private void fetchScreenDrivers(Home home, Consumer<String> progress) {
-        StockGuest guest =
-                StockGuest.obtainWith(
-                        CacheFolder.of(home), flavour(), StockModules.SCREEN, progress);
-        if (!StockModules.has(guest.modules(), StockModules.SCREEN)) {
-            throw new CommandException(
-                    ErrorCode.HOST_FAILURE,
-                    "the cached kernel has no driver for a screen; run the command again when apt can fetch one, or name a kernel with --kernel.");
-        }
     }
 
     private GuestDevices withNineP() {

@@ -5,7 +5,6 @@ import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.guests.kernel.KernelStore;
 import io.queztl.guests.kernel.OwnKernel;
-import io.queztl.guests.stock.EngineModules;
 import io.queztl.guests.stock.StockGuest;
 import io.queztl.guests.stock.StockModules;
 import io.queztl.vmm.config.ShareConfig.Protocol;
@@ -67,14 +66,6 @@ public final class GuestKernel {
                 ? StockGuest.obtain(cache, flavour, progress)
                 : StockGuest.obtain(cache, progress)
                         .with(custom.kernel(), custom.release(), custom.folder());
-    }
-
-    /** Fetches Debian's kernel again if an earlier version cached it without these modules. */
-    static void fetchEngineModules(
-            Home home, Guest.Linux linux, StockGuest.Flavour flavour, Consumer<String> progress) {
-        if (custom(home, linux) == null) {
-            StockGuest.obtainWith(CacheFolder.of(home), flavour, EngineModules.DRIVERS, progress);
-        }
     }
 
     /**

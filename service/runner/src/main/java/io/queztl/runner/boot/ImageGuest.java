@@ -111,9 +111,6 @@ public final class ImageGuest {
         }
         ImageStore.Image pulled = image();
         boolean privileged = ProcessSettings.of(image).privileged();
-        if (privileged) {
-            GuestKernel.fetchEngineModules(home, image.linux(), devices.flavour(), progress);
-        }
         StockGuest guest = GuestKernel.obtain(home, image.linux(), devices.flavour(), progress);
         if (privileged && !StockModules.has(guest.modules(), EngineModules.DRIVERS)) {
             stdio.io()

@@ -7,7 +7,6 @@ import io.queztl.base.files.Home;
 import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
-import io.queztl.guests.stock.PciDrivers;
 import io.queztl.guests.stock.StockGuest;
 import io.queztl.testkit.KvmBed;
 import java.io.IOException;
@@ -113,7 +112,7 @@ final class KvmHost {
     static KvmHost withIommu(Path job, String devices) throws Exception {
         KvmHost host = new KvmHost(job);
         StockGuest generic =
-                StockGuest.obtainWith(CACHE, StockGuest.Flavour.GENERIC, PciDrivers.ALL, _ -> {});
+                StockGuest.obtain(CACHE, StockGuest.Flavour.GENERIC, _ -> {});
         host.install(generic, "debian-generic");
         host.bed
                 .env("KVM_BED_QUEZTL", "")
