@@ -20,10 +20,6 @@ public enum Metric {
             Type.GAUGE, "vm id node", "Other nodes with a recent checkpoint of the VM"),
     VM_STATS(Type.COUNTER, "vm id node section name", "The counters of 'queztl stats'"),
     VM_STATS_CURRENT(Type.GAUGE, "vm id node section name", "The gauges of 'queztl stats'"),
-    VM_COUNTER(
-            Type.GAUGE,
-            "vm id node section name",
-            "Deprecated: use queztl_vm_stats_total and queztl_vm_stats_current"),
     VM_GPU_SECONDS(Type.COUNTER, "vm id node", "Time in which the GPU ran kernels"),
     VM_GPU_MEMORY_BYTES(Type.GAUGE, "vm id node", "Device memory that the guest has allocated"),
     VM_DISK_BYTES(Type.COUNTER, "vm id node device operation", "Bytes read and written, by disk"),

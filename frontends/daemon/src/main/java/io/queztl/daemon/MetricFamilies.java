@@ -38,7 +38,6 @@ final class MetricFamilies {
     private final GaugeSnapshot.Builder checkpointCopies = gauge(Metric.VM_CHECKPOINT_COPIES);
     private final CounterSnapshot.Builder statistics = counter(Metric.VM_STATS);
     private final GaugeSnapshot.Builder levels = gauge(Metric.VM_STATS_CURRENT);
-    private final GaugeSnapshot.Builder deprecated = gauge(Metric.VM_COUNTER);
     private final CounterSnapshot.Builder gpuSeconds = counter(Metric.VM_GPU_SECONDS);
     private final GaugeSnapshot.Builder gpuMemory = gauge(Metric.VM_GPU_MEMORY_BYTES);
     private final CounterSnapshot.Builder diskBytes = counter(Metric.VM_DISK_BYTES);
@@ -96,7 +95,6 @@ final class MetricFamilies {
 
     private void statistic(Labels vm, String section, String name, Number value) {
         Labels labels = vm.merge(Labels.of("section", section, "name", name));
-        deprecated.dataPoint(point(labels, value));
         if (section.equals("userPages")
                 || section.equals("gpu") && name.endsWith("Bytes")
                 || section.equals("jvm") && JVM_LEVELS.contains(name)) {
@@ -137,7 +135,6 @@ final class MetricFamilies {
                 checkpointCopies.build(),
                 statistics.build(),
                 levels.build(),
-                deprecated.build(),
                 gpuSeconds.build(),
                 gpuMemory.build(),
                 diskBytes.build(),

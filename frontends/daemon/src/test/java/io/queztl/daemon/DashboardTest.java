@@ -65,7 +65,6 @@ class DashboardTest {
         assertThat(queries)
                 .as("rates are taken of counters only")
                 .noneMatch(query -> query.matches(".*rate\\((?!\\w+_(total|count|bucket)\\{).*"));
-        assertThat(names).as("older scripts read it").contains("queztl_vm_counter");
         assertThat(labels)
                 .isNotEmpty()
                 .isSubsetOf("vm", "id", "state", "device", "operation", "section", "name", "le");

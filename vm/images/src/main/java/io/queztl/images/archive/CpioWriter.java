@@ -16,7 +16,6 @@ import java.util.Set;
 public final class CpioWriter implements AutoCloseable {
     private static final int TYPE_DIRECTORY = 0040000;
     private static final int TYPE_CHARACTER_DEVICE = 0020000;
-    private static final int TYPE_BLOCK_DEVICE = 0060000;
     private static final int TYPE_FILE = 0100000;
     private static final int TYPE_LINK = 0120000;
     private static final int PERMISSIONS = 07777;
@@ -95,13 +94,6 @@ public final class CpioWriter implements AutoCloseable {
         String name = relative(path);
         parents(name);
         header(name, TYPE_CHARACTER_DEVICE | mode & PERMISSIONS, 1, 0, major, minor);
-    }
-
-    /** Adds a block device node. */
-    public void blockDevice(String path, int mode, int major, int minor) throws IOException {
-        String name = relative(path);
-        parents(name);
-        header(name, TYPE_BLOCK_DEVICE | mode & PERMISSIONS, 1, 0, major, minor);
     }
 
     /** Writes the trailer, once, without closing the stream: another archive may follow. */

@@ -23,7 +23,6 @@ class CpioWriterTest {
             cpio.file("a/b/c", 0644, new ByteArrayInputStream(new byte[5]), 5);
             cpio.directory("a", 0700);
             cpio.symbolicLink("bin/sh", "busybox");
-            cpio.blockDevice("dev/vda", 0660, 254, 0);
         }
         return out.toByteArray();
     }
@@ -52,8 +51,7 @@ class CpioWriterTest {
                         "a/b 40755 0",
                         "a/b/c 100644 5",
                         "bin 40755 0",
-                        "bin/sh 120777 7",
-                        "dev/vda 60660 0");
+                        "bin/sh 120777 7");
     }
 
     @Test
