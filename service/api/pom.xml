@@ -10,5 +10,6 @@
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-devices</artifactId></dependency>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-vmm</artifactId></dependency>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-base</artifactId></dependency>
+    <dependency><groupId>commons-io</groupId><artifactId>commons-io</artifactId></dependency>
   </dependencies>
 </project>

@@ -9,6 +9,7 @@ module io.queztl.api {
     requires transitive io.queztl.vmm;
     requires transitive io.queztl.base;
     requires java.management;
+    requires org.apache.commons.io;
 
     exports io.queztl.api;
     exports io.queztl.api.access;

@@ -93,15 +93,11 @@ public final class EnvironmentOptions {
     private static List<String> lines(String file) {
         try (InputStream in = Files.newInputStream(Path.of(file))) {
             byte[] bytes = in.readNBytes(MAX_FILE_BYTES + 1);
-            String text = bytes.length > MAX_FILE_BYTES ? "" : UserText.decodeKeepingBytes(bytes);
-            if (bytes.length > MAX_FILE_BYTES || text.indexOf('\0') >= 0) {
-                throw usage(
-                        "--env-file: %s is not a file of variables: it has a NUL character or more"
-                                        .formatted(file)
-                                + " than 1 MiB.");
-            }
-            return text.lines().toList();
-        } catch (UserText.EncodingException e) {
+            if (bytes.length > MAX_FILE_BYTES) {
+throw usage("--env-file: %s is not a file of variables: it has more than 1 MiB.".formatted(file));
+}
+return UserText.decode(bytes).lines().toList();
+} catch (UserText.EncodingException e) {
             throw usage("--env-file: %s is %s.".formatted(file, e.getMessage()));
         } catch (InvalidPathException e) {
             throw usage("--env-file: '%s' is not a valid path.".formatted(file));

@@ -6,7 +6,6 @@ import io.queztl.api.spec.HealthCheckSpec;
 import io.queztl.api.spec.ImageConfig;
 import io.queztl.api.spec.ImageOverrides;
 import io.queztl.base.files.Home;
-import io.queztl.base.process.ByteText;
 import io.queztl.cli.Cli;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
@@ -52,9 +51,8 @@ class ContainerOptionsTest {
     void variables_areTextWhateverIsInThem_andTheHostsWithoutAValue() throws Exception {
         Path file = folder.resolve("variables");
         byte[] odd =
-                "\ufeff# all of them\r\n\n  FIRST= a 'b' \"c\" # d\r\nHOSTS\nNONE\nMODE=slow\nRAW=?\n"
+                "\ufeff# all of them\r\n\n  FIRST= a 'b' \"c\" # d\r\nHOSTS\nNONE\nMODE=slow\n"
                         .getBytes(StandardCharsets.UTF_8);
-        odd[odd.length - 2] = (byte) 0xe9;
         Files.write(file, odd);
         Map<String, String> found =
                 changes(
@@ -71,13 +69,13 @@ class ContainerOptionsTest {
                         .applyTo(IMAGE)
                         .environment();
         assertThat(found)
-                .containsOnlyKeys("FIRST", "HOSTS", "MODE", "RAW", "TERM", "EMPTY")
+                .containsOnlyKeys("FIRST", "HOSTS", "MODE", "TERM", "EMPTY")
                 .containsEntry("FIRST", " a 'b' \"c\" # d")
                 .containsEntry("HOSTS", "x\ny")
                 .containsEntry("MODE", "a=b c")
                 .containsEntry("TERM", "vt100")
                 .containsEntry("EMPTY", "");
-        assertThat(ByteText.bytes(found.getOrDefault("RAW", ""))).containsExactly(0xe9);
+        
     }
 
     @Test

@@ -4,7 +4,6 @@ import io.queztl.api.request.Limit;
 import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.UserText;
 import io.queztl.base.files.Home;
-import io.queztl.base.process.ByteText;
 import io.queztl.docker.copy.ArchiveTree;
 import io.queztl.docker.copy.BuildFile;
 import io.queztl.docker.copy.BuildTree;
@@ -181,10 +180,8 @@ public final class BuildSources implements Closeable {
             return null;
         }
         try {
-            // As in Docker, bytes that are not UTF-8 become U+FFFD: harmless in a comment.
-            return new String(
-                    ByteText.bytes(UserText.decodeKeepingBytes(bytes)), StandardCharsets.UTF_8);
-        } catch (UserText.EncodingException e) {
+            return UserText.decode(bytes);
+} catch (UserText.EncodingException e) {
             throw new DockerfileException("%s is %s".formatted(path, e.getMessage()));
         }
     }

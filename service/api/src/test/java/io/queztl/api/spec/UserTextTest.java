@@ -3,7 +3,6 @@ package io.queztl.api.spec;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.queztl.base.process.ByteText;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import org.junit.jupiter.api.Test;
@@ -18,28 +17,33 @@ class UserTextTest {
     void byteOrderMark_choosesTheEncoding(String charset) throws Exception {
         byte[] bytes = ("\ufeff" + TEXT).getBytes(Charset.forName(charset));
         assertThat(UserText.decode(bytes)).isEqualTo(TEXT);
-        assertThat(UserText.decodeKeepingBytes(bytes)).isEqualTo(TEXT);
-    }
-
-    @ParameterizedTest
-    @ValueSource(strings = {"UTF-8", "UTF-16LE", "UTF-16BE"})
-    void noMark_isRecognised(String charset) throws Exception {
-        assertThat(UserText.decode(TEXT.getBytes(Charset.forName(charset)))).isEqualTo(TEXT);
-        assertThat(UserText.decode(new byte[0])).isEmpty();
     }
 
     @Test
-    void latin1_isRefusedOrKept() throws Exception {
-        byte[] bytes = "caf\u00e9!".getBytes(StandardCharsets.ISO_8859_1);
+void noMark_meansUtf8() throws Exception {
+assertThat(UserText.decode(TEXT.getBytes(StandardCharsets.UTF_8))).isEqualTo(TEXT);
+assertThat(UserText.decode(new byte[0])).isEmpty();
+}
+
+@ParameterizedTest
+@ValueSource(strings = {"UTF-16LE", "UTF-16BE"})
+void utf16WithoutAMark_isRefused(String charset) {
+assertThatThrownBy(() -> UserText.decode("A=b".getBytes(Charset.forName(charset))))
+.hasMessageContainingAll("UTF-16 without a byte order mark", "save it as UTF-8");
+}
+
+@Test
+void latin1_isRefused() {
+byte[] bytes = "caf\u00e9!".getBytes(StandardCharsets.ISO_8859_1);
         assertThatThrownBy(() -> UserText.decode(bytes))
                 .hasMessage("not valid UTF-8 at byte 3; save it as UTF-8");
-        assertThat(ByteText.bytes(UserText.decodeKeepingBytes(bytes))).isEqualTo(bytes);
+        
     }
 
     @Test
     void truncatedUtf16_isRefused() {
         byte[] bytes = {(byte) 0xff, (byte) 0xfe, 'A', 0, 'B'};
-        assertThatThrownBy(() -> UserText.decodeKeepingBytes(bytes))
+        assertThatThrownBy(() -> UserText.decode(bytes))
                 .hasMessageStartingWith("not valid UTF-16LE at byte 4");
     }
 }

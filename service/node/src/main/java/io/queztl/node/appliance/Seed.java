@@ -35,7 +35,7 @@ public final class Seed {
     }
 
     /**
-     * Reads a file, as any editor saves it.
+     * Reads a file, with any line ends.
      *
      * @throws CommandException if it cannot be read, or with the line that is wrong
      */
@@ -46,7 +46,7 @@ public final class Seed {
             if (bytes.length > MAX_BYTES) {
                 throw new IOException("it has more than 64 KiB");
             }
-            text = UserText.decodeKeepingBytes(bytes);
+            text = UserText.decode(bytes);
         } catch (IOException e) {
             throw CommandException.usage(
                     "cannot read the seed %s: %s."

@@ -40,11 +40,9 @@ class SeedTest {
         "UTF-8,false",
         "UTF-8,true",
         "UTF-16LE,true",
-        "UTF-16LE,false",
-        "UTF-16BE,true",
-        "windows-1252,false"
+        "UTF-16BE,true"
     })
-    void fileOfAnyEditor_isStoredTheSame(String charset, boolean mark) throws IOException {
+    void unicodeWithAnyLineEnds_isStoredTheSame(String charset, boolean mark) throws IOException {
         for (String end : List.of("\n", "\r\n", "\r")) {
             assertThat(
                             read((mark ? "\ufeff" : "") + TYPED.strip().replace("\n", end), charset)
@@ -54,7 +52,12 @@ class SeedTest {
     }
 
     @Test
-    void emptyFile_isRefused() throws IOException {
+void legacyEncoding_isNamedAsTheCause() {
+assertThatThrownBy(() -> read(TYPED, "windows-1252")).hasMessageEndingWith("is not valid UTF-8 at byte 3; save it as UTF-8.");
+}
+
+@Test
+void emptyFile_isRefused() throws IOException {
         assertThatThrownBy(() -> read("", "UTF-8")).hasMessageContaining("no settings");
         assertThat(read("version = 1", "UTF-8").text()).isEqualTo("version = 1\n");
     }
