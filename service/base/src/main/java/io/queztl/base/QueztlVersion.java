@@ -18,8 +18,7 @@ public final class QueztlVersion {
         }
         try {
             return Version.parse(version.replaceFirst("[-+].*", "")).compareTo(Version.parse(PREVIOUS)) < 0;
-        } catch (IllegalArgumentException e) {
-            return true;
+        } catch (IllegalArgumentException e) { return false; // every build has reported a number
         }
     }
 
