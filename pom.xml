@@ -56,7 +56,7 @@
 
   <properties>
     <!-- Queztl's version. Nothing else states it. -->
-    <revision>0.5.0</revision>
+    <revision>0.6.0</revision>
     <!-- What the product reports. mvnw sets it by scripts/version.sh, which knows the commit. -->
     <queztl.version>${revision}+unknown</queztl.version>
     <!-- The time of all files in the jars, which makes these reproducible. -->

@@ -1,9 +1,9 @@
 #!/bin/sh
 # Prints the version of this checkout, which is the POM's:
 #
-#   0.5.0                  at the tag v0.5.0
-#   0.5.0+1a2b3c4d         at any other commit
-#   0.5.0+1a2b3c4d.dirty   with uncommitted changes of the product
+#   0.6.0                  at the tag v0.6.0
+#   0.6.0+1a2b3c4d         at any other commit
+#   0.6.0+1a2b3c4d.dirty   with uncommitted changes of the product
 #
 # --release prints the POM's version alone. QUEZTL_VERSION replaces the result.
 set -eu

@@ -16,4 +16,6 @@ public final class Disk {
     public native Disk writeThrough();
 
     public native Disk serial(String text);
+
+    public static native Disk create(Path image, DiskFormat format, MiB size);
 }

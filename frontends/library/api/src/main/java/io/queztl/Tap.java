@@ -8,4 +8,8 @@ public final class Tap {
     public native Tap bridge(String bridgeName);
 
     public native Tap queues(int count);
+
+    public native Tap address(String ipv4);
+
+    public native Tap hostAddress(String ipv4);
 }

@@ -86,4 +86,28 @@ public final class Vm implements AutoCloseable {
     public native void snapshot(String snapshot);
 
     public native Vm fork();
+
+    public static native Vm fromDescription(String json);
+
+    public native String description();
+
+    public native void addDisk(Disk disk);
+
+    public native void removeDisk(String disk);
+
+    public native void addVolume(Path folder, String path);
+
+    public native void addVolume(String volume, String path);
+
+    public native void removeVolume(String path);
+
+    public native void addInterface(String network);
+
+    public native void addInterface(Tap tap);
+
+    public native void removeInterface(String name);
+
+    public native void publish(int hostPort, int guestPort);
+
+    public native void unpublish(int guestPort);
 }

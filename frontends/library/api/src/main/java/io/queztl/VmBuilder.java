@@ -70,4 +70,6 @@ public final class VmBuilder {
     public native VmBuilder noNetwork();
 
     public native Vm build();
+
+    public native VmBuilder kernelModules(Path folder);
 }

@@ -23,4 +23,6 @@ public final class VmHost {
     public native List<ClusterNode> nodes();
 
     public native Vm attach(String vm);
+
+    public native Vm fromDescription(String json);
 }

@@ -184,7 +184,7 @@ class ApplianceDaemonTest {
                 .containsPattern(
                         "(?m)^a +\\Q%s-20270131.100000\\E +- +ready".formatted(QueztlVersion.TEXT));
         assertThat(laptop.done("--remote=o appliance status --json"))
-                .as("what a client of c576597b compares with its update")
+                .as("what a client compares with its update")
                 .containsPattern("\"version\": ?\"" + WORKING);
         laptop.refused(16, "needs the role admin", "--remote=o appliance reboot a");
         laptop.refused(16, "needs the role admin", "--remote=o appliance df");

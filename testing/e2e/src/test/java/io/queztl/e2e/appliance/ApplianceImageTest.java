@@ -156,12 +156,13 @@ class ApplianceImageTest {
         Machine machine = machine().with(previous);
         machine.start(machine.disk, machine.seed(""));
         machine.awaitReady();
-        String date = machine.await("Queztl (\\d{8}\\.\\d{6}) on m11");
+        UpdateFile installed = UpdateFile.of(previous.resolveSibling("queztl.update"));
+machine.await(Pattern.quote("Queztl " + installed.name() + " on m11"));
         machine.addRemote(Machine.TOKEN);
 
         OwnFolders released = new OwnFolders(folder, PreviousRelease.launcher().command(List.of()));
         assertThat(released.done(machine.remote("appliance", "update", update.path().toString())))
-                .isEqualTo("m11 runs version " + update.version() + "\n");
+                .isEqualTo("m11 runs version " + update.name() + "\n");
 
         assertThat(update.name()).matches("\\d+\\.\\d+\\.\\d+.*-\\d{8}\\.\\d{6}");
         machine.await(Pattern.quote("Queztl " + update.name() + " on m11"));
@@ -172,10 +173,10 @@ class ApplianceImageTest {
         assertThat(machine.ssh("ls /boot/EFI/Linux").lines())
                 .as("entries without a counter of tries")
                 .containsExactlyInAnyOrder(
-                        "queztl_" + date + ".efi", "queztl_" + update.version() + ".efi");
+                        "queztl_" + installed.version() + ".efi", "queztl_" + update.version() + ".efi");
         assertThat(machine.ssh("bootctl list --no-pager | grep -m 1 title:"))
                 .contains(update.name(), "(default)");
-        refused(machine, "not newer", previous.resolveSibling("queztl.update").toString());
+        refused(machine, "not newer", installed.path().toString());
 
         // Queztl discards what the second serial port prints, so its driver is asked.
         assertThat(machine.ssh("stty -F /dev/ttyS1 speed; grep ^1: /proc/tty/driver/serial"))

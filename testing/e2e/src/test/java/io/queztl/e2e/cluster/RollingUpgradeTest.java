@@ -36,7 +36,6 @@ import org.junit.jupiter.api.Test;
 @LongTest
 class RollingUpgradeTest {
     private static final List<String> NODES = List.of("a", "b", "c");
-    private static final String OLD = PreviousRelease.VERSION;
     private static final String NEW = QueztlVersion.TEXT;
     private static final Duration PATIENCE = Duration.ofMinutes(10);
 
@@ -163,6 +162,7 @@ class RollingUpgradeTest {
     void nodeByNode_showsBothVersions_andVmsRunMigrateFailOverAndRestoreBetweenThem()
             throws Exception {
         Path previous = PreviousRelease.checkout();
+String old = PreviousRelease.version();
         for (String node : NODES) {
             Files.createDirectory(folder.resolve(node));
             install(node, previous);
@@ -190,11 +190,11 @@ class RollingUpgradeTest {
         done("a", "snapshot counter old");
 
         upgrade("a");
-        awaitVersions("a", NEW, OLD, OLD);
-        awaitVersions("b", NEW, OLD, OLD);
+        awaitVersions("a", NEW, old, old);
+        awaitVersions("b", NEW, old, old);
         done("b", "exec counter ping -c 1 -W 120 db");
         assertThat(on("a").run("run", "--nodes", "2", "-m", "256M", "--exec", "true").err())
-                .contains("'b' has Queztl " + OLD, "finish the upgrade");
+                .contains("'b' has Queztl " + old, "finish the upgrade");
 
         // The old process under the new daemon, then new to old, and old to new.
         done("a", "migrate counter");
@@ -209,10 +209,10 @@ class RollingUpgradeTest {
 
         failOver("b", "a");
         install("b", Launcher.ROOT);
-        awaitVersions("b", NEW, NEW, OLD);
+        awaitVersions("b", NEW, NEW, old);
         done("a", "migrate counter b");
         failOver("a", "c");
-        awaitVersions("a", NEW, NEW, OLD);
+        awaitVersions("a", NEW, NEW, old);
 
         upgrade("c");
         awaitVersions("c", NEW, NEW, NEW);

@@ -5,8 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.e2e.daemon.DaemonFixture;
 import io.queztl.e2e.daemon.OwnDaemon;
 import io.queztl.e2e.support.Launcher;
-import io.queztl.e2e.support.OwnFolders;
-import io.queztl.e2e.support.PreviousRelease;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Soak;
 import io.queztl.testkit.random.Seeds;
@@ -14,15 +12,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
-import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -95,37 +89,6 @@ class PodmanOracleTest extends DaemonFixture {
         assertThat(unlisted)
                 .as("each with a seed, whose steps are in target/engine-oracle")
                 .isEmpty();
-    }
-
-    @Test
-    @LongTest
-    @Timeout(value = 60, unit = TimeUnit.MINUTES)
-    void previousRelease_showsItsKnownFaults() throws Exception {
-        Path checkout = PreviousRelease.checkout();
-        List<Pattern> missing =
-                new ArrayList<>(
-                        Stream.of(
-                                        "limits on running: memory in sysinfo \\(none\\): .*",
-                                        "clocks on running: the pause has counted: false.*",
-                                        "(commit|export|diff) on (created|exited): status: 501.*",
-                                        "peer on running: s. by the gateway: failed.*",
-                                        "host edit on running: after: .*")
-                                .map(Pattern::compile)
-                                .toList());
-        new OwnFolders(
-                        folder,
-                        new Launcher(checkout.resolve("queztl"), checkout + "/target/test-aot")
-                                .command(List.of()))
-                .done("docker");
-        try (Comparison comparison = new Comparison(folder, folder)) {
-            for (long seed = 1; seed <= 40 && !missing.isEmpty(); seed++) {
-                Set<String> found = run(comparison, seed).unlisted();
-                missing.removeIf(fault -> found.stream().anyMatch(fault.asMatchPredicate()));
-            }
-        } finally {
-            OwnFolders.endProcesses(folder);
-        }
-        assertThat(missing).isEmpty();
     }
 
     /** With {@code -Dqueztl.update}, it rewrites the list. */

@@ -57,7 +57,6 @@ final class Generator {
     private static final List<String> NAMES = List.of("db", "web", "job", "old");
 
     private final SplittableRandom random;
-    private final boolean previous;
     private final int hosts;
     private final boolean linux;
     private final List<Place> places = new ArrayList<>(List.of(Place.values()));
@@ -70,8 +69,7 @@ final class Generator {
     private final List<Action> actions = new ArrayList<>();
     private int round;
 
-    private Generator(long seed, boolean previous) {
-        this.previous = previous;
+    private Generator(long seed) {
         random = new SplittableRandom(seed);
         hosts = seed % 4 == 0 ? 3 : 1;
         linux = chance(12);
@@ -82,14 +80,10 @@ final class Generator {
         chooseFaults();
     }
 
-    /**
-     * Returns the scenario of a seed. One that is divisible by four has a cluster.
-     *
-     * @param previous leaves out the requests that the previous release lacks
-     */
-    static Scenario generate(long seed, boolean previous) {
-        Generator generator = new Generator(seed, previous);
-        generator.generate();
+    /** Returns the scenario of a seed. One that is divisible by four has a cluster. */
+static Scenario generate(long seed) {
+Generator generator = new Generator(seed);
+generator.generate();
         return new Scenario(seed, generator.hosts, List.copyOf(generator.actions));
     }
 
@@ -140,7 +134,7 @@ final class Generator {
                 1,
                 () ->
                         ofBackup((_, place) ->
-                                new Recover(place, !previous && chance(50), chance(30))));
+                                new Recover(place, chance(50), chance(30))));
         if (chance(60)) {
             commands.addAll(Collections.nCopies(3, this::schedule));
             commands.addAll(
@@ -148,13 +142,11 @@ final class Generator {
             maybe(commands, 1, () -> new Unschedule(vm()));
         }
         maybe(commands, 1, () -> new Skip(pick(List.of(2, 24, 200))));
-        if (!previous) {
-            maybe(commands, 1, () -> ofBackup((vm, place) -> new Protect(vm, place, chance(70))));
+        maybe(commands, 1, () -> ofBackup((vm, place) -> new Protect(vm, place, chance(70))));
             maybe(
                     commands,
                     1,
                     () -> ofBackup((vm, place) -> new RestoreVolume(vm, place, chance(50))));
-        }
     }
 
     private void chooseFaults() {
@@ -279,7 +271,7 @@ final class Generator {
     }
 
     private Step schedule() {
-        String vm = !previous && chance(15) ? Promise.ALL : vm();
+        String vm = chance(15) ? Promise.ALL : vm();
         Place place = pick(places);
         int often = place == Place.VAULT ? 15 : 2; // restic takes seconds for a backup
         return new Schedule(vm, place, chance(50) ? often : 3600, chance(15) ? Keep.ALL : keep());

@@ -131,10 +131,10 @@ class ModelTest {
 
     @Test
     void seed_givesOneScenario_andSeedsTogetherUseEveryStep() {
-        assertThat(Generator.generate(7, false)).isEqualTo(Generator.generate(7, false));
+        assertThat(Generator.generate(7)).isEqualTo(Generator.generate(7));
         Set<Class<?>> used = new HashSet<>();
         for (long seed = 0; seed < 200; seed++) {
-            Generator.generate(seed, false)
+            Generator.generate(seed)
                     .actions()
                     .forEach(each -> used.add(each.step().getClass()));
         }

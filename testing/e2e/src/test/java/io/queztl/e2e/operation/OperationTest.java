@@ -33,9 +33,7 @@ class OperationTest {
     @Timeout(value = 24, unit = TimeUnit.HOURS)
     void newSeeds_breakNoPromise() throws Exception {
         Search search =
-                Boolean.getBoolean(Search.PREVIOUS)
-                        ? Search.ofPreviousRelease()
-                        : Search.ofCheckout();
+                Search.ofCheckout();
         long first = Seeds.seed("OperationTest");
         long minutes =
                 Long.getLong(

@@ -1,16 +1,14 @@
 package io.queztl.e2e.operation;
 
+import io.queztl.e2e.support.PreviousRelease;
+import java.nio.file.Path;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.api.access.Role;
 import io.queztl.e2e.operation.BackupSteps.Recover;
-import io.queztl.e2e.operation.BackupSteps.Restore;
 import io.queztl.e2e.operation.BackupSteps.Verify;
-import io.queztl.e2e.operation.Faults.BadRead;
 import io.queztl.e2e.operation.Faults.HostOff;
 import io.queztl.e2e.operation.Faults.Mend;
-import io.queztl.e2e.operation.Faults.Unmount;
-import io.queztl.e2e.operation.Faults.WrongClock;
 import io.queztl.e2e.operation.ScheduleSteps.Await;
 import io.queztl.e2e.operation.ScheduleSteps.Schedule;
 import io.queztl.e2e.operation.VmSteps.Create;
@@ -22,53 +20,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
 
-/**
- * The random test must find what operators have found in the previous release. After a change of
- * the generator, the soak with {@link Search#PREVIOUS} finds new seeds.
- */
+/** Operates a cluster in which one node has the previous release. */
 @LongTest
 class PreviousOperationTest {
-    /** A fault, a seed that shows it, and the step without which its violation is another fault. */
-    enum Known {
-        RETENTION_TRUSTS_A_WRONG_CLOCK(73, Rule.BACKUP_LOST, WrongClock.class),
-        BACKUP_GOES_TO_A_BARE_MOUNT_POINT(13, Rule.BACKUP_LOST, Unmount.class),
-        SCHEDULE_ENDS_WITH_ITS_VM(67, Rule.SCHEDULE_LOST, Recover.class),
-        SECOND_SCHEDULE_REPLACES_THE_FIRST(31, Rule.SCHEDULE_LOST, Schedule.class),
-        SHARED_VOLUME_IS_SPLIT(67, Rule.RESTORED_SHARING, Recover.class),
-        COPY_KEEPS_THE_ALIAS(97, Rule.RESTORED_NAMES, Restore.class),
-        REPAIRED_BACKUP_STAYS_DAMAGED(47, Rule.DAMAGE_OUTDATED, BadRead.class);
-
-        private final long seed;
-        private final Rule rule;
-        private final Class<? extends Step> cause;
-
-        Known(long seed, Rule rule, Class<? extends Step> cause) {
-            this.seed = seed;
-            this.rule = rule;
-            this.cause = cause;
-        }
-    }
-
-    @ParameterizedTest
-    @EnumSource
-    void knownFault_isFoundAndShrunk(Known fault) throws Exception {
-        Site.require();
-        Search search = Search.ofPreviousRelease();
-        Scenario scenario = search.scenario(fault.seed);
-        Outcome found = search.run(scenario, fault.rule::equals);
-        assertThat(found.findings()).containsKey(fault.rule);
-
-        Outcome shrunk = search.shrink(scenario, found, fault.rule);
-        String report = search.report(scenario, shrunk, fault.rule);
-        System.out.print(fault + ": " + report);
-        assertThat(shrunk.finding(fault.rule).actions())
-                .as(report)
-                .anyMatch(action -> fault.cause.isInstance(action.step()));
-    }
-
     /** Node 1 has the previous release, and the schedules are set on the others. */
     @Test
     void schedules_followTheirVmsThroughAMixedCluster() throws Exception {
@@ -96,7 +51,8 @@ class PreviousOperationTest {
             int number = actions.size() + 1;
             actions.add(new Action(number, number, 0, step.getKey(), Role.ADMIN, step.getValue()));
         }
-        Launcher previous = Search.ofPreviousRelease().launcher();
+        Path checkout = PreviousRelease.checkout();
+Launcher previous = new Launcher(checkout.resolve("queztl"), checkout + "/target/test-aot");
         Search search = Search.ofCheckout();
         Outcome outcome =
                 Driver.run(

@@ -3,10 +3,7 @@ package io.queztl.e2e.operation;
 import static org.assertj.core.api.Assertions.fail;
 
 import io.queztl.e2e.support.Launcher;
-import io.queztl.e2e.support.PreviousRelease;
 import io.queztl.e2e.support.Queztl;
-import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -18,32 +15,21 @@ import java.util.stream.Collectors;
 /**
  * Runs seeds against one version, and shrinks what they find.
  *
- * @param previous whether that is the previous release
  * @param patience how long Queztl may take for what it does by itself
  */
-record Search(Launcher launcher, boolean previous, Duration patience) {
+record Search(Launcher launcher,  Duration patience) {
     /** The numbers of the steps to run, separated by commas; by default all. */
     private static final String STEPS = "queztl.operation.steps";
-
-    /** Has the soak run the previous release. */
-    static final String PREVIOUS = "queztl.operation.previous";
 
     private static final int TRIALS = Integer.getInteger("queztl.operation.trials", 40);
 
     static Search ofCheckout() {
-        return new Search(Queztl.LAUNCHER, false, Duration.ofMinutes(3));
-    }
-
-    /** It has little patience, since it waits for that long in each trial of some faults. */
-    static Search ofPreviousRelease() throws IOException, InterruptedException {
-        Path checkout = PreviousRelease.checkout();
-        Launcher launcher = new Launcher(checkout.resolve("queztl"), checkout + "/target/test-aot");
-        return new Search(launcher, true, Duration.ofSeconds(25));
+        return new Search(Queztl.LAUNCHER, Duration.ofMinutes(3));
     }
 
     /** Returns the scenario of a seed. */
     Scenario scenario(long seed) {
-        Scenario whole = Generator.generate(seed, previous);
+        Scenario whole = Generator.generate(seed);
         if (!(System.getProperty(STEPS) instanceof String steps)) {
             return whole;
         }
@@ -102,7 +88,7 @@ record Search(Launcher launcher, boolean previous, Duration patience) {
                         .map(each -> "" + each.number())
                         .collect(Collectors.joining(","));
         text.append("repeat it with: ./dev e2e 'OperationTest#newSeeds*' -Dqueztl.seed=");
-        text.append(scenario.seed()).append(previous ? " -D" + PREVIOUS : "");
+        text.append(scenario.seed());
         return text + " -D%s=%s%n".formatted(STEPS, steps);
     }
 

@@ -9,10 +9,7 @@ import java.nio.file.Path;
  * system property {@code queztl.test.previous} names a checkout of it instead.
  */
 public final class PreviousRelease {
-    /** What it calls itself. */
-    public static final String VERSION = "0.1.0-SNAPSHOT";
-
-    private static final String COMMIT = "c576597b";
+    private static final String COMMIT = "fcc9cb32";
 
     private PreviousRelease() {}
 
@@ -40,7 +37,12 @@ public final class PreviousRelease {
         return checkout;
     }
 
-    /** Returns its script {@code queztl}. */
+    /** Returns what it calls itself, which depends on whether its commit has the tag. */
+public static String version() throws IOException, InterruptedException {
+return Files.readString(checkout().resolve("target/dist/.version")).strip();
+}
+
+/** Returns its script {@code queztl}. */
     public static Launcher launcher() throws IOException, InterruptedException {
         return new Launcher(checkout().resolve("queztl"), "off");
     }
