@@ -64,7 +64,7 @@ class StoredClusterTest extends NodesFixture {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"cluster-4", "c576597b/cluster-4"})
+    @ValueSource(strings = {"cluster-4", "c576597b/cluster-4", "fcc9cb32/cluster-4"})
     void folderOfVersion4_hasItsTokens(String archive) throws Exception {
         assertThat(open(node(), archive, 4).settings().tokens().values())
                 .extracting(token -> token.name() + " " + token.revoked())

@@ -59,10 +59,13 @@ class ReleasedCallsTest {
 
     @Test
     void everyCallOfTheRelease_passesThroughWhole() throws IOException {
-        String[] calls = Files.readString(Release.BDF240BC.file("calls.txt")).split("\n(?=#)", -1);
+        String[] calls = Files.readString(Release.PREVIOUS.file("calls.txt")).split("\n(?=#)", -1);
         assertThat(calls).hasSizeGreaterThan(WireNames.SERVED.size());
         for (String call : calls) {
             List<String> lines = call.lines().toList();
+if (lines.getFirst().equals("# " + WireNames.RETIRED)) {
+continue;
+}
             try (Chain chain = new Chain()) {
                 for (String line : lines.subList(1, lines.size())) {
                     chain.pass(line);

@@ -1,5 +1,7 @@
 package io.queztl.e2e.formats;
 
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.ParameterizedTest;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -34,9 +36,10 @@ class ReleasedNamesTest {
     @Test
     void everyNameOfTheRelease_remains() throws IOException {
         List<String> lost =
-                new ArrayList<>(Files.readAllLines(Release.BDF240BC.file("wire-names.txt")));
+                new ArrayList<>(Files.readAllLines(Release.PREVIOUS.file("wire-names.txt")));
         assertThat(lost).isNotEmpty();
         lost.removeAll(WireNames.all());
+lost.removeIf(line -> line.startsWith(WireNames.RETIRED + " "));
         assertThat(lost).as("renamed, removed or changed; see docs/formats/README.md").isEmpty();
     }
 
@@ -59,10 +62,11 @@ class ReleasedNamesTest {
                 .containsExactlyInAnyOrderElementsOf(served);
     }
 
-    @Test
-    void everyChangeInRaftsLog_isReadAndWrittenWhole() throws Exception {
+    @ParameterizedTest
+@EnumSource(names = {"BDF240BC", "FCC9CB32"})
+void everyChangeInRaftsLog_isReadAndWrittenWhole(Release release) throws Exception {
         LedgerFormat format = new LedgerFormat(HOME, ClusterState.VERSION);
-        List<String> entries = Files.readAllLines(Release.BDF240BC.file("changes.jsonl"));
+        List<String> entries = Files.readAllLines(release.file("changes.jsonl"));
         assertThat(entries).isNotEmpty();
         for (String line : entries) {
             Entry entry = format.readEntry(line);
@@ -77,12 +81,13 @@ class ReleasedNamesTest {
         }
     }
 
-    @Test
-    void everySmallFile_isReadAndWrittenWhole() throws Exception {
-        String[] names = requireNonNull(Release.BDF240BC.file("records").toFile().list());
+    @ParameterizedTest
+@EnumSource(names = {"BDF240BC", "FCC9CB32"})
+void everySmallFile_isReadAndWrittenWhole(Release release) throws Exception {
+        String[] names = requireNonNull(release.file("records").toFile().list());
         assertThat(WireNames.FILES).containsKeys(names);
         for (String name : names) {
-            Path file = Release.BDF240BC.file("records/" + name);
+            Path file = release.file("records/" + name);
             Record read = VmFile.read(file, requireNonNull(WireNames.FILES.get(name)));
             Release.assertKeeps(VmFile.text(read), Files.readString(file));
         }

@@ -1,5 +1,7 @@
 package io.queztl.e2e.formats;
 
+import io.queztl.store.backup.StoredSchedule;
+import io.queztl.base.Secret;
 import io.queztl.api.LaunchJson;
 import io.queztl.api.Node;
 import io.queztl.api.VmDefinition;
@@ -65,7 +67,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The Java names that other processes see in JSON, one fact a line: services, methods, parameters,
  * record components, enum constants and the kinds of sealed types. An addition to the code only
- * adds lines. {@code fixtures/write-messages.sh} compiles this class against a release's jars.
+ * adds lines. {@code fixtures/write-calls.sh} compiles this class against a release's jars.
  */
 final class WireNames {
     /** The interfaces that are given to an {@code RpcServer}. */
@@ -96,7 +98,10 @@ final class WireNames {
                     Replication.class,
                     VmOwner.class);
 
-    /** What travels outside of calls: in Raft's log, to and from runners, and between runners. */
+    /** The previous release has this call, but sends it only to nodes that are older still. */
+static final String RETIRED = "BackupService.schedule";
+
+/** What travels outside of calls: in Raft's log, to and from runners, and between runners. */
     private static final List<Class<?>> MESSAGES =
             List.of(
                     Change.class,
@@ -111,6 +116,8 @@ final class WireNames {
                     AsideStore.Origin.class,
                     "belongings.json",
                     Belongings.class,
+"backup.json",
+StoredSchedule.class,
                     "checkpoint.json",
                     CheckpointStatus.class,
                     "cluster.state",
@@ -215,7 +222,7 @@ final class WireNames {
         if (!(type instanceof Class<?> plain)) {
             return "the operation's result";
         }
-        if (plain.getSimpleName().equals("Secret")) { // by name: older releases lack the class
+        if (plain == Secret.class) {
             return "string";
         }
         if (VmSpecJson.TEXTS.containsKey(plain) || !isOurs(plain)) {
