@@ -1,6 +1,7 @@
 package io.queztl.base;
 
 import java.lang.module.ModuleDescriptor.Version;
+
 /** The version of Queztl, as {@code scripts/version.sh} printed it during the build. */
 public final class QueztlVersion {
     /** Such as {@code 0.6.0}, or {@code 0.6.0+1a2b3c4d} for a build between releases. */
@@ -18,7 +19,8 @@ public final class QueztlVersion {
         }
         try {
             return Version.parse(version.replaceFirst("[-+].*", "")).compareTo(Version.parse(PREVIOUS)) < 0;
-        } catch (IllegalArgumentException e) { return false; // every build has reported a number
+        } catch (IllegalArgumentException e) {
+return false; // every build has reported a number
         }
     }
 

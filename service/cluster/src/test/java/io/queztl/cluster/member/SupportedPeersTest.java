@@ -14,20 +14,25 @@ import org.junit.jupiter.api.Test;
 class SupportedPeersTest extends NodesFixture {
     @Test
     void memberFromBeforeThePreviousRelease_isRefused_exceptForFailover() throws Exception {
-        Peers all = founder().cluster().peers();
-        assertThat(all).isInstanceOf(SupportedPeers.class);
-        Peers previous = reporting(all, QueztlVersion.PREVIOUS + "+fcc9cb32");
-        Peers older = reporting(all, "0.1.0-SNAPSHOT");
+        TestNode a = founder();
+        assertThat(a.cluster().peers()).isInstanceOf(SupportedPeers.class);
+        Peers previous = reporting(a, QueztlVersion.PREVIOUS + "+fcc9cb32");
+        Peers older = reporting(a, "0.1.0-SNAPSHOT");
 
-        assertThat(previous.service("a", Node.class)).isNotNull();
         String remedy = "upgrade 'a' to %s, and restart its daemon.".formatted(QueztlVersion.PREVIOUS);
-        refused(ErrorCode.UNAVAILABLE, remedy, () -> older.service("a", Node.class));
-        refused(ErrorCode.UNAVAILABLE, remedy, () -> older.service("a", Node.class, Duration.ofSeconds(1)));
-        assertThat(older.service("a", LeaseService.class)).isNotNull();
-        assertThat(older.service("a", CheckpointPeer.class)).isNotNull();
+        Node node = older.service("a", Node.class);
+        refused(ErrorCode.UNAVAILABLE, remedy, () -> node.list(true));
+        Node limited = older.service("a", Node.class, Duration.ofMinutes(1));
+        refused(ErrorCode.UNAVAILABLE, remedy, () -> limited.volumes().list());
+
+        // These reach the node, which has no parts.
+        String arrived = "does not offer";
+        refused(ErrorCode.UNAVAILABLE, arrived, () -> previous.service("a", Node.class).list(true));
+        refused(ErrorCode.UNAVAILABLE, arrived, () -> older.service("a", LeaseService.class).renew("a", false));
+        refused(ErrorCode.UNAVAILABLE, arrived, () -> older.service("a", CheckpointPeer.class).checkpoint("vm"));
     }
 
-    private static Peers reporting(Peers all, String version) {
-        return new SupportedPeers(all, _ -> new NodeHealth(version, 1, 0, 0, 0, 0));
+    private static Peers reporting(TestNode node, String version) {
+        return new SupportedPeers(node.home, node.cluster().peers(), _ -> new NodeHealth(version, 1, 0, 0, 0, 0));
     }
 }
