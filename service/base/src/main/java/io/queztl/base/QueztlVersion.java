@@ -18,9 +18,11 @@ public final class QueztlVersion {
             return false; // a packager may have chosen any number
         }
         try {
-            return Version.parse(version.replaceFirst("[-+].*", "")).compareTo(Version.parse(PREVIOUS)) < 0;
+            return Version.parse(version.replaceFirst("[-+].*", ""))
+                            .compareTo(Version.parse(PREVIOUS))
+                    < 0;
         } catch (IllegalArgumentException e) {
-return false; // every build has reported a number
+            return false; // every build has reported a number
         }
     }
 

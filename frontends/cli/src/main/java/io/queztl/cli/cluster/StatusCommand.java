@@ -1,9 +1,9 @@
 package io.queztl.cli.cluster;
 
-import io.queztl.base.QueztlVersion;
 import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.cluster.NodeInfo;
 import io.queztl.api.spec.NodeLabels;
+import io.queztl.base.QueztlVersion;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.RecordJson;
@@ -65,10 +65,11 @@ final class StatusCommand implements Callable<Integer> {
                 io.err()
                         .println(
                                 "queztl: the data disk of node '%s' has failed: %s."
-                                        .formatted(node.name(), node.problem())); }
-if (node.version() instanceof String version && QueztlVersion.isTooOld(version)) {
-io.err().println("queztl: " + QueztlVersion.refusal(node.name(), version));
-}
+                                        .formatted(node.name(), node.problem()));
+            }
+            if (node.version() instanceof String version && QueztlVersion.isTooOld(version)) {
+                io.err().println("queztl: " + QueztlVersion.refusal(node.name(), version));
+            }
         }
         if (!status.quorum()) {
             io.err()

@@ -94,10 +94,12 @@ public final class EnvironmentOptions {
         try (InputStream in = Files.newInputStream(Path.of(file))) {
             byte[] bytes = in.readNBytes(MAX_FILE_BYTES + 1);
             if (bytes.length > MAX_FILE_BYTES) {
-throw usage("--env-file: %s is not a file of variables: it has more than 1 MiB.".formatted(file));
-}
-return UserText.decode(bytes).lines().toList();
-} catch (UserText.EncodingException e) {
+                throw usage(
+                        "--env-file: %s is not a file of variables: it has more than 1 MiB."
+                                .formatted(file));
+            }
+            return UserText.decode(bytes).lines().toList();
+        } catch (UserText.EncodingException e) {
             throw usage("--env-file: %s is %s.".formatted(file, e.getMessage()));
         } catch (InvalidPathException e) {
             throw usage("--env-file: '%s' is not a valid path.".formatted(file));

@@ -75,7 +75,6 @@ class ContainerOptionsTest {
                 .containsEntry("MODE", "a=b c")
                 .containsEntry("TERM", "vt100")
                 .containsEntry("EMPTY", "");
-        
     }
 
     @Test

@@ -181,7 +181,7 @@ public final class BuildSources implements Closeable {
         }
         try {
             return UserText.decode(bytes);
-} catch (UserText.EncodingException e) {
+        } catch (UserText.EncodingException e) {
             throw new DockerfileException("%s is %s".formatted(path, e.getMessage()));
         }
     }

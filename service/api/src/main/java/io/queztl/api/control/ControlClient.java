@@ -71,9 +71,11 @@ public final class ControlClient implements AutoCloseable {
     }
 
     /** Returns the VM's name. */
-String name() { return name; }
+    String name() {
+        return name;
+    }
 
-/** Returns whether a request has timed out. */
+    /** Returns whether a request has timed out. */
     public boolean silent() {
         return silent;
     }

@@ -1,10 +1,10 @@
 package io.queztl.api.control;
 
-import io.queztl.linux.ForeignErrors;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.json.JsonObject;
 import io.queztl.base.json.RecordJson;
+import io.queztl.linux.ForeignErrors;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
@@ -82,13 +82,18 @@ public final class Operations {
     public static <R extends Record> R ask(ControlClient client, Operation<R> operation) {
         Map<String, ?> arguments = RecordJson.PLAIN.write((Record) operation);
         try {
-JsonObject answer = client.request(name(operation), arguments, operation.seconds());
-return RecordJson.PLAIN.read(operation.result(), answer.members());
-} catch (CommandException e) {
-if (!ForeignErrors.isUnknownControlCommand(e, name(operation))) { throw e; }
-throw new CommandException(ErrorCode.CONFLICT,
-"the process of VM '%1$s' runs an older Queztl, which lacks '%2$s'; run 'queztl restart %1$s'.".formatted(client.name(), name(operation)), e);
-} catch (RecordJson.ShapeException e) {
+            JsonObject answer = client.request(name(operation), arguments, operation.seconds());
+            return RecordJson.PLAIN.read(operation.result(), answer.members());
+        } catch (CommandException e) {
+            if (!ForeignErrors.isUnknownControlCommand(e, name(operation))) {
+                throw e;
+            }
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "the process of VM '%1$s' runs an older Queztl, which lacks '%2$s'; run 'queztl restart %1$s'."
+                            .formatted(client.name(), name(operation)),
+                    e);
+        } catch (RecordJson.ShapeException e) {
             throw new CommandException(
                     ErrorCode.NOT_FOUND,
                     "invalid answer from the VM: %s.".formatted(e.getMessage()),

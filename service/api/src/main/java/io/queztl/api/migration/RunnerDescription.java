@@ -1,8 +1,8 @@
 package io.queztl.api.migration;
 
-import io.queztl.base.QueztlVersion;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.QueztlVersion;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -44,10 +44,12 @@ public record RunnerDescription(
      * @throws CommandException that names the first reason
      */
     public void requireMigratable(boolean sameNode) {
-if (QueztlVersion.isTooOld(version)) {
-throw new CommandException(ErrorCode.CONFLICT,
-"cannot migrate VM '%1$s': its process runs Queztl %2$s, and this node works only with %3$s or later; run 'queztl restart %1$s'.".formatted(name, version, QueztlVersion.PREVIOUS));
-}
+        if (QueztlVersion.isTooOld(version)) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "cannot migrate VM '%1$s': its process runs Queztl %2$s, and this node works only with %3$s or later; run 'queztl restart %1$s'."
+                            .formatted(name, version, QueztlVersion.PREVIOUS));
+        }
         if (!obstacles.isEmpty()) {
             throw new CommandException(
                     ErrorCode.CONFLICT,

@@ -55,17 +55,21 @@ class ControlServerTest {
     }
 
     @Test
-void operationThatAnOlderRunnerLacks_isRefusedWithTheRemedy() throws Exception {
-ControlServer.Handler old = (command, _, _) -> {
-throw new ControlException("there is no command '%s'; there are info, stats.".formatted(command));
-};
-try (ControlServer _ = serve("old", old); ControlClient client = ControlClient.connect(folder, "old")) {
-assertThatThrownBy(() -> Operations.ask(client, new Operation.Suspend()))
-.hasMessage("the process of VM 'old' runs an older Queztl, which lacks 'suspend'; run 'queztl restart old'.");
-}
-}
+    void operationThatAnOlderRunnerLacks_isRefusedWithTheRemedy() throws Exception {
+        ControlServer.Handler old =
+                (command, _, _) -> {
+                    throw new ControlException(
+                            "there is no command '%s'; there are info, stats.".formatted(command));
+                };
+        try (ControlServer _ = serve("old", old);
+                ControlClient client = ControlClient.connect(folder, "old")) {
+            assertThatThrownBy(() -> Operations.ask(client, new Operation.Suspend()))
+                    .hasMessage(
+                            "the process of VM 'old' runs an older Queztl, which lacks 'suspend'; run 'queztl restart old'.");
+        }
+    }
 
-private ControlServer echoServer(String name) {
+    private ControlServer echoServer(String name) {
         return serve(
                 name,
                 (command, arguments, connection) -> {

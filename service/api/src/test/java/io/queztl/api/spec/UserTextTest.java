@@ -20,24 +20,23 @@ class UserTextTest {
     }
 
     @Test
-void noMark_meansUtf8() throws Exception {
-assertThat(UserText.decode(TEXT.getBytes(StandardCharsets.UTF_8))).isEqualTo(TEXT);
-assertThat(UserText.decode(new byte[0])).isEmpty();
-}
+    void noMark_meansUtf8() throws Exception {
+        assertThat(UserText.decode(TEXT.getBytes(StandardCharsets.UTF_8))).isEqualTo(TEXT);
+        assertThat(UserText.decode(new byte[0])).isEmpty();
+    }
 
-@ParameterizedTest
-@ValueSource(strings = {"UTF-16LE", "UTF-16BE"})
-void utf16WithoutAMark_isRefused(String charset) {
-assertThatThrownBy(() -> UserText.decode("A=b".getBytes(Charset.forName(charset))))
-.hasMessageContainingAll("UTF-16 without a byte order mark", "save it as UTF-8");
-}
+    @ParameterizedTest
+    @ValueSource(strings = {"UTF-16LE", "UTF-16BE"})
+    void utf16WithoutAMark_isRefused(String charset) {
+        assertThatThrownBy(() -> UserText.decode("A=b".getBytes(Charset.forName(charset))))
+                .hasMessageContainingAll("UTF-16 without a byte order mark", "save it as UTF-8");
+    }
 
-@Test
-void latin1_isRefused() {
-byte[] bytes = "caf\u00e9!".getBytes(StandardCharsets.ISO_8859_1);
+    @Test
+    void latin1_isRefused() {
+        byte[] bytes = "caf\u00e9!".getBytes(StandardCharsets.ISO_8859_1);
         assertThatThrownBy(() -> UserText.decode(bytes))
                 .hasMessage("not valid UTF-8 at byte 3; save it as UTF-8");
-        
     }
 
     @Test

@@ -415,8 +415,7 @@ public final class Backups implements BackupService, AutoCloseable {
         Resolved resolved = resolve(request.selection());
         List<String> ids = List.copyOf(resolved.ids().values());
         // Only now is the place created: later, a missing one is a missing mount.
-        if (ids.size() == 1
-                && owner(ids.getFirst()) instanceof String owner) {
+        if (ids.size() == 1 && owner(ids.getFirst()) instanceof String owner) {
             members.peer(owner).prepare(request.place());
         } else {
             peer().prepare(request.place());

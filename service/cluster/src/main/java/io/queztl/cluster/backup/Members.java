@@ -67,8 +67,8 @@ final class Members {
     <T> @Nullable T ask(String member, Function<BackupPeer, T> call) {
         try {
             return call.apply(peer(member));
-} catch (CommandException e) {
-Log.debug(Members.class, "a call for backups to node '%s'".formatted(member), e);
+        } catch (CommandException e) {
+            Log.debug(Members.class, "a call for backups to node '%s'".formatted(member), e);
             return null;
         }
     }
@@ -83,7 +83,10 @@ Log.debug(Members.class, "a call for backups to node '%s'".formatted(member), e)
                 : List.of();
     }
 
-    /** Returns whether this node backs the cluster's configuration up: the first by name that is alive. */
+    /**
+     * Returns whether this node backs the cluster's configuration up: the first by name that is
+     * alive.
+     */
     boolean isFirst() {
         return cluster() instanceof Cluster cluster
                 && cluster.store().expectedLeader() != null

@@ -67,8 +67,8 @@ final class Schedules {
         }
         List<Target> targets = new ArrayList<>(Target.of(vms));
         if (members.isFirst()) {
-targets.add(Target.ofCluster(members.clusterId()));
-}
+            targets.add(Target.ofCluster(members.clusterId()));
+        }
         return Duty.of(current, targets);
     }
 

@@ -68,7 +68,7 @@ final class SharedBook {
         ScheduleBook other = members.ask(member, peer -> peer.exchange(own));
         if (other != null) {
             merge(other);
-        asked.put(member, System.nanoTime());
+            asked.put(member, System.nanoTime());
         }
         return other != null;
     }

@@ -1,7 +1,7 @@
 package io.queztl.cluster.checkpoint;
 
-import io.queztl.cluster.peer.Peers;
 import io.queztl.api.control.VmStream;
+import io.queztl.cluster.peer.Peers;
 import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.CheckpointCopy;
 import io.queztl.store.checkpoint.Lineage;

@@ -331,8 +331,7 @@ final class Holder implements CheckpointPeer {
     /** A holder that was replaced while it was away may have the newest copy, or the last one. */
     private boolean isDispensable(String vm) {
         ClusterState state = cluster.store().current();
-        if (!(state.vms().get(vm) instanceof VmRecord record)
-                || !record.placement().failsOver()) {
+        if (!(state.vms().get(vm) instanceof VmRecord record) || !record.placement().failsOver()) {
             return true;
         }
         try {

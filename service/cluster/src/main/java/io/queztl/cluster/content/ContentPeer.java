@@ -1,8 +1,8 @@
 package io.queztl.cluster.content;
 
-import io.queztl.cluster.peer.Peers;
 import io.queztl.api.control.VmStream;
 import io.queztl.base.CommandException;
+import io.queztl.cluster.peer.Peers;
 import io.queztl.store.transfer.Content;
 import java.io.IOException;
 import java.util.List;

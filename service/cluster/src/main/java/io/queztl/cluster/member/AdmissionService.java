@@ -1,15 +1,15 @@
 package io.queztl.cluster.member;
 
-import io.queztl.cluster.state.ClusterState;
-import io.queztl.base.QueztlVersion;
 import io.queztl.api.access.TokenInfo;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.cluster.NodeName;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.QueztlVersion;
 import io.queztl.base.Secret;
 import io.queztl.cluster.raft.RaftNode;
 import io.queztl.cluster.replica.Ledger;
+import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.ClusterStore;
 import io.queztl.cluster.state.Member;
 import io.queztl.cluster.state.MemberChange;
@@ -32,10 +32,15 @@ final class AdmissionService implements Admission {
     @Override
     public String join(Secret secret, Member member, int supported) throws InterruptedException {
         NodeName.require(member.name());
-        if (!member.fingerprint().matches("[0-9a-f]{64}") ) { throw CommandException.usage("invalid request to join the cluster."); }
-if (supported < ClusterState.PREVIOUS_VERSION) {
-throw new CommandException(ErrorCode.CONFLICT, "cannot join: the cluster needs Queztl %s or later; upgrade this node, and restart its daemon.".formatted(QueztlVersion.PREVIOUS));
-}
+        if (!member.fingerprint().matches("[0-9a-f]{64}")) {
+            throw CommandException.usage("invalid request to join the cluster.");
+        }
+        if (supported < ClusterState.PREVIOUS_VERSION) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "cannot join: the cluster needs Queztl %s or later; upgrade this node, and restart its daemon."
+                            .formatted(QueztlVersion.PREVIOUS));
+        }
         NodeAddress address = NodeAddress.parse(member.address().toString());
         MemberChange.Join join =
                 new MemberChange.Join(

@@ -108,7 +108,9 @@ final class RunningMember implements AutoCloseable {
                 new Cluster(
                         file.name(),
                         local,
-                        store, new SupportedPeers(home, peers, this::health), server,
+                        store,
+                        new SupportedPeers(home, peers, this::health),
+                        server,
                         this::health,
                         timeScale,
                         log,

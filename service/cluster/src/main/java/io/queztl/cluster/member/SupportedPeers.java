@@ -1,10 +1,10 @@
 package io.queztl.cluster.member;
 
-import io.queztl.base.files.Home;
 import io.queztl.api.rpc.RpcClient;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.QueztlVersion;
+import io.queztl.base.files.Home;
 import io.queztl.cluster.peer.Peers;
 import java.time.Duration;
 import java.util.function.Function;
@@ -16,7 +16,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param health returns a member's last heartbeat, or null if it is silent
  */
-record SupportedPeers(Home home, Peers all, Function<String, @Nullable NodeHealth> health) implements Peers {
+record SupportedPeers(Home home, Peers all, Function<String, @Nullable NodeHealth> health)
+        implements Peers {
     @Override
     public <T> T service(String node, Class<T> type) {
         return refusing(node, type) instanceof T refusing ? refusing : all.service(node, type);
@@ -24,19 +25,25 @@ record SupportedPeers(Home home, Peers all, Function<String, @Nullable NodeHealt
 
     @Override
     public <T> T service(String node, Class<T> type, Duration timeout) {
-        return refusing(node, type) instanceof T refusing ? refusing : all.service(node, type, timeout);
+        return refusing(node, type) instanceof T refusing
+                ? refusing
+                : all.service(node, type, timeout);
     }
 
-    /** Returns a service whose calls fail, as those to a silent member do; null if it may be called. */
+    /**
+     * Returns a service whose calls fail, as those to a silent member do; null if it may be called.
+     */
     private <T> @Nullable T refusing(String node, Class<T> type) {
         if (Vital.class.isAssignableFrom(type)
                 || !(health.apply(node) instanceof NodeHealth last)
                 || !QueztlVersion.isTooOld(last.version())) {
             return null;
         }
-        RpcClient.Connector refusal = _ -> {
-            throw new CommandException(ErrorCode.UNAVAILABLE, QueztlVersion.refusal(node, last.version()));
-        };
+        RpcClient.Connector refusal =
+                _ -> {
+                    throw new CommandException(
+                            ErrorCode.UNAVAILABLE, QueztlVersion.refusal(node, last.version()));
+                };
         return new RpcClient(home, node, refusal).proxy(type, Duration.ZERO);
     }
 }

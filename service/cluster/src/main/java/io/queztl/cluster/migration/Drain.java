@@ -1,6 +1,5 @@
 package io.queztl.cluster.migration;
 
-import io.queztl.base.ErrorDetail;
 import io.queztl.api.StopOptions;
 import io.queztl.api.cluster.DrainResult;
 import io.queztl.api.cluster.GroupPolicy;
@@ -10,6 +9,7 @@ import io.queztl.api.cluster.MigrationResult;
 import io.queztl.api.spec.AcceleratorChoice;
 import io.queztl.api.spec.PlacementSpec;
 import io.queztl.base.CommandException;
+import io.queztl.base.ErrorDetail;
 import io.queztl.cluster.scheduler.Decision;
 import io.queztl.cluster.scheduler.NodeLoad;
 import io.queztl.cluster.scheduler.Scheduler;

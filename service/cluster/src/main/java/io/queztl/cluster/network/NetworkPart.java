@@ -63,9 +63,9 @@ public final class NetworkPart implements ClusterPart {
                 cluster.store().commit(tidy);
             }
         }
-        }
+    }
 
-@Override
+    @Override
     public void close() {
         try {
             link.close();
@@ -116,7 +116,7 @@ public final class NetworkPart implements ClusterPart {
 
         @Override
         public void checkGroup(Reservation group) {
-Map<String, NodeAddress> nodes = new HashMap<>();
+            Map<String, NodeAddress> nodes = new HashMap<>();
             cluster.store()
                     .current()
                     .members()

@@ -35,10 +35,7 @@ final class LogWitness {
                         "a log that has gone back in time is noticed later; check the"
                                 + " data folder's disk");
             } else {
-                Log.debug(
-                        LogWitness.class,
-                        "reading the mark, which a new voter lacks",
-                        e);
+                Log.debug(LogWitness.class, "reading the mark, which a new voter lacks", e);
             }
         }
         copied = foreign;

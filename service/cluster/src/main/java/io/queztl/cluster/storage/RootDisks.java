@@ -228,7 +228,7 @@ public final class RootDisks {
         }
         if (spec.guest() instanceof Guest.Debian guest && guest.persist() == null) {
             DebianImage debian = DebianImage.obtain(cache, steps);
-return new Source("Debian", debian.disk(), Map.of());
+            return new Source("Debian", debian.disk(), Map.of());
         }
         if (spec.guest() instanceof Guest.Distro guest && guest.persist() == null) {
             DistroImage image = new DistroImage(Distro.named(guest.name()), cluster.home());

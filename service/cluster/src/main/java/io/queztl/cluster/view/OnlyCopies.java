@@ -48,7 +48,7 @@ final class OnlyCopies {
                 .forEach(name -> data.add("snapshot '%s'".formatted(name)));
         data.addAll(lastCheckpoints(cluster, member));
         data.addAll(cluster.peers().service(member, DataPeer.class).otherData());
-if (!data.isEmpty()) {
+        if (!data.isEmpty()) {
             throw new CommandException(
                     ErrorCode.CONFLICT,
                     "node '%1$s' has the only copy of %2$s%3$s; run 'queztl cluster drain %1$s' and delete what stays, or add --force to leave it on that node."

@@ -11,12 +11,13 @@ public final class Reasons {
     private Reasons() {}
 
     /**
-     * Records why a VM has just been put on a node. If that fails, the VM has no reason, and rebalancing leaves it alone.
+     * Records why a VM has just been put on a node. If that fails, the VM has no reason, and
+     * rebalancing leaves it alone.
      */
     public static void record(ClusterStore store, String vm, String node, VmRecord.Reason reason)
             throws InterruptedException {
         try {
-store.commit(new VmChange.ExplainVm(vm, node, reason));
+            store.commit(new VmChange.ExplainVm(vm, node, reason));
         } catch (CommandException e) {
             Log.warn(
                     Reasons.class,

@@ -39,11 +39,24 @@ class MembersTest extends BackupsFixture {
     void membersThatRefuseTheCall_missTheBook_andAreNoMajorityForANewPlace() throws Exception {
         MemoryStore store = new MemoryStore();
         for (String name : List.of("a", "b", "c")) {
-            store.commit(new MemberChange.AddMember(new Member(name, NodeAddress.parse(name), name, false)));
+            store.commit(
+                    new MemberChange.AddMember(
+                            new Member(name, NodeAddress.parse(name), name, false)));
         }
         NodeHealth alive = new NodeHealth(QueztlVersion.TEXT, 1, 0, 0, 0, 0);
-        Cluster cluster = new Cluster("a", node, store, new Starting(), new RpcServer(home), _ -> alive, 1, _ -> {}, new VmShares());
-        Members members = new Members(home, () -> new Backups.Membership(cluster, _ -> VmRegistry.NONE));
+        Cluster cluster =
+                new Cluster(
+                        "a",
+                        node,
+                        store,
+                        new Starting(),
+                        new RpcServer(home),
+                        _ -> alive,
+                        1,
+                        _ -> {},
+                        new VmShares());
+        Members members =
+                new Members(home, () -> new Backups.Membership(cluster, _ -> VmRegistry.NONE));
         SharedBook book = new SharedBook(home, members, () -> {});
         Places places = new Places(Storages.of(home, () -> now), () -> now, book, members);
 

@@ -120,7 +120,7 @@ class SchedulesTest extends BackupsFixture {
     void partOfARetentionThatIsOmitted_staysAsItIs() throws Exception {
         define("db", Map.of());
         RetentionChange both = new RetentionChange(24, 30, null, null);
-backups.setSchedule(new ScheduleRequest(null, DB, place, HOUR, both, null), _ -> {});
+        backups.setSchedule(new ScheduleRequest(null, DB, place, HOUR, both, null), _ -> {});
         schedule(DB, place, 2 * HOUR, 12);
         assertThat(only().keep()).isEqualTo(new Retention(12, 30, 0, 0));
         assertThat(printed).anyMatch(line -> line.contains("last 12, daily 30"));

@@ -113,9 +113,7 @@ final class GuestSupplyTest {
 
         supply(new Guest.Stock(null, LINUX), meter());
         List<String> steps = new ArrayList<>();
-        StockGuest arrived =
-                StockGuest.obtain(CacheFolder.of(second),
-                        steps::add);
+        StockGuest arrived = StockGuest.obtain(CacheFolder.of(second), steps::add);
         assertThat(steps).isEmpty();
         assertThat(Files.mismatch(arrived.kernel(), original.kernel())).isEqualTo(-1);
 

@@ -92,16 +92,16 @@ class MembershipTest extends NodesFixture {
     }
 
     @Test
-void nodeFromBeforeThePreviousRelease_cannotJoin() throws Exception {
-TestNode a = founder();
-TestNode b = node();
-b.start(ClusterState.PREVIOUS_VERSION - 1);
-refused(ErrorCode.CONFLICT, "or later; upgrade this node", () -> b.join(a.token()));
-assertThat(a.status().nodes()).hasSize(1);
-}
+    void nodeFromBeforeThePreviousRelease_cannotJoin() throws Exception {
+        TestNode a = founder();
+        TestNode b = node();
+        b.start(ClusterState.PREVIOUS_VERSION - 1);
+        refused(ErrorCode.CONFLICT, "or later; upgrade this node", () -> b.join(a.token()));
+        assertThat(a.status().nodes()).hasSize(1);
+    }
 
-@Test
-void changeOfANewerVersion_isRefusedUntilAllMembersHaveIt() throws Exception {
+    @Test
+    void changeOfANewerVersion_isRefusedUntilAllMembersHaveIt() throws Exception {
         TestNode a = founder();
         TestNode b = joined(a);
         int next = ClusterState.VERSION + 1;

@@ -19,7 +19,8 @@ class SupportedPeersTest extends NodesFixture {
         Peers previous = reporting(a, QueztlVersion.PREVIOUS + "+fcc9cb32");
         Peers older = reporting(a, "0.1.0-SNAPSHOT");
 
-        String remedy = "upgrade 'a' to %s, and restart its daemon.".formatted(QueztlVersion.PREVIOUS);
+        String remedy =
+                "upgrade 'a' to %s, and restart its daemon.".formatted(QueztlVersion.PREVIOUS);
         Node node = older.service("a", Node.class);
         refused(ErrorCode.UNAVAILABLE, remedy, () -> node.list(true));
         Node limited = older.service("a", Node.class, Duration.ofMinutes(1));
@@ -28,11 +29,18 @@ class SupportedPeersTest extends NodesFixture {
         // These reach the node, which has no parts.
         String arrived = "does not offer";
         refused(ErrorCode.UNAVAILABLE, arrived, () -> previous.service("a", Node.class).list(true));
-        refused(ErrorCode.UNAVAILABLE, arrived, () -> older.service("a", LeaseService.class).renew("a", false));
-        refused(ErrorCode.UNAVAILABLE, arrived, () -> older.service("a", CheckpointPeer.class).checkpoint("vm"));
+        refused(
+                ErrorCode.UNAVAILABLE,
+                arrived,
+                () -> older.service("a", LeaseService.class).renew("a", false));
+        refused(
+                ErrorCode.UNAVAILABLE,
+                arrived,
+                () -> older.service("a", CheckpointPeer.class).checkpoint("vm"));
     }
 
     private static Peers reporting(TestNode node, String version) {
-        return new SupportedPeers(node.home, node.cluster().peers(), _ -> new NodeHealth(version, 1, 0, 0, 0, 0));
+        return new SupportedPeers(
+                node.home, node.cluster().peers(), _ -> new NodeHealth(version, 1, 0, 0, 0, 0));
     }
 }

@@ -130,17 +130,22 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         String name = flavour.folder + sources.key();
         Path folder = folder(cache, name);
         if (cached(folder) instanceof StockGuest cached) {
-return cached;
-}
-try {
-return cache.locked(name, progress, () -> {
-URL artifact = Bundles.inArtifact(name + "/" + PROPERTIES);
-if (artifact != null && cached(folder) == null) {
-adopt(folder, work -> Bundles.unpack(artifact, work));
-}
-return cached(folder) instanceof StockGuest meanwhile ? meanwhile : fetch(folder, cache.home(), sources, flavour, progress);
-});
-} catch (IOException e) {
+            return cached;
+        }
+        try {
+            return cache.locked(
+                    name,
+                    progress,
+                    () -> {
+                        URL artifact = Bundles.inArtifact(name + "/" + PROPERTIES);
+                        if (artifact != null && cached(folder) == null) {
+                            adopt(folder, work -> Bundles.unpack(artifact, work));
+                        }
+                        return cached(folder) instanceof StockGuest meanwhile
+                                ? meanwhile
+                                : fetch(folder, cache.home(), sources, flavour, progress);
+                    });
+        } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
                     "cannot fetch Debian's kernel and busybox: %s, or %s."
@@ -211,14 +216,14 @@ return cached(folder) instanceof StockGuest meanwhile ? meanwhile : fetch(folder
     /**
      * Obtains a flavour, and copies it with all drivers and its {@link Provenance} into a folder.
      *
-     * @return false, with nothing copied, if the cache lacks its provenance, as it does for a kernel from another node
+     * @return false, with nothing copied, if the cache lacks its provenance, as it does for a
+     *     kernel from another node
      */
     public static boolean export(
             CacheFolder cache, Flavour flavour, Path target, Consumer<String> progress)
             throws IOException {
         StockGuest guest = obtain(cache, flavour, progress);
-        if (!Files.isDirectory(guest.licenses())
-                ) {
+        if (!Files.isDirectory(guest.licenses())) {
             return false;
         }
         for (Path part : guest.parts()) {
@@ -266,8 +271,10 @@ return cached(folder) instanceof StockGuest meanwhile ? meanwhile : fetch(folder
         Path work = WorkFolder.make(folder, "apt");
         try {
             files.write(work);
-            // A backup may hold a kernel that lacks drivers; it is restored, and replaced at its use.
-if (!(readAny(work) instanceof StockGuest guest) || !StockModules.complete(guest.modules)) {
+            // A backup may hold a kernel that lacks drivers; it is restored, and replaced at its
+            // use.
+            if (!(readAny(work) instanceof StockGuest guest)
+                    || !StockModules.complete(guest.modules)) {
                 throw new IOException("the files of the stock kernel are incomplete");
             }
             FileTrees.deleteQuietly(folder.resolve(PROPERTIES));
@@ -291,21 +298,24 @@ if (!(readAny(work) instanceof StockGuest guest) || !StockModules.complete(guest
 
     /** Returns the folder of that name in a bundle, or else the cache's. */
     private static Path folder(CacheFolder cache, String name) {
-        Path bundled =
-                Bundles.find(cache.home(), name, folder -> cached(folder) != null);
+        Path bundled = Bundles.find(cache.home(), name, folder -> cached(folder) != null);
         return bundled != null ? bundled : cache.folder(name);
     }
 
     private static @Nullable StockGuest cached(Path folder) {
-return read(folder) instanceof StockGuest guest && StockModules.complete(guest.modules) ? guest : null;
-}
+        return read(folder) instanceof StockGuest guest && StockModules.complete(guest.modules)
+                ? guest
+                : null;
+    }
 
-/** Unlike {@link #cached}, this does not look for the file of each module. */
-private static @Nullable StockGuest read(Path folder) {
-return readAny(folder) instanceof StockGuest guest && StockModules.isUsable(guest.modules) ? guest : null;
-}
+    /** Unlike {@link #cached}, this does not look for the file of each module. */
+    private static @Nullable StockGuest read(Path folder) {
+        return readAny(folder) instanceof StockGuest guest && StockModules.isUsable(guest.modules)
+                ? guest
+                : null;
+    }
 
-private static @Nullable StockGuest readAny(Path folder) {
+    private static @Nullable StockGuest readAny(Path folder) {
         Properties p = new Properties();
         try (InputStream in = Files.newInputStream(folder.resolve(PROPERTIES))) {
             p.load(in);

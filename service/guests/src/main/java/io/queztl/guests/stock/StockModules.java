@@ -101,27 +101,28 @@ public final class StockModules {
     }
 
     /** Whether the folder's index accounts for all {@link #drivers}, and has the essential ones. */
-static boolean isUsable(Path folder) {
-try {
-Properties index = index(folder);
-return index.keySet().containsAll(drivers()) && lacking(index).isEmpty();
-} catch (IOException e) {
-return false;
-}
-}
+    static boolean isUsable(Path folder) {
+        try {
+            Properties index = index(folder);
+            return index.keySet().containsAll(drivers()) && lacking(index).isEmpty();
+        } catch (IOException e) {
+            return false;
+        }
+    }
 
-/** Whether the folder holds every module that its index names. */
-static boolean complete(Path folder) {
-try {
-Properties index = index(folder);
-return index.stringPropertyNames().stream().flatMap(driver -> load(index, driver).stream())
-.allMatch(name -> Files.isRegularFile(folder.resolve(name)));
-} catch (IOException e) {
-return false;
-}
-}
+    /** Whether the folder holds every module that its index names. */
+    static boolean complete(Path folder) {
+        try {
+            Properties index = index(folder);
+            return index.stringPropertyNames().stream()
+                    .flatMap(driver -> load(index, driver).stream())
+                    .allMatch(name -> Files.isRegularFile(folder.resolve(name)));
+        } catch (IOException e) {
+            return false;
+        }
+    }
 
-/**
+    /**
      * Returns the files to load for some kinds of device.
      *
      * @param folder {@link StockGuest#modules}

@@ -323,10 +323,7 @@ class MirrorPackagesTest {
         assertThat(obtain().kernel())
                 .startsWith(export)
                 .hasBinaryContent(DebFile.kernel("6.1.9-1"));
-        assertThat(
-                        StockGuest.obtain(cache(), StockGuest.Flavour.GENERIC,
-                                        progress::add)
-                                .kernel())
+        assertThat(StockGuest.obtain(cache(), StockGuest.Flavour.GENERIC, progress::add).kernel())
                 .hasBinaryContent(DebFile.kernel("7-amd64"));
         String translator = "usr/bin/llvm-spirv-15";
         assertThat(

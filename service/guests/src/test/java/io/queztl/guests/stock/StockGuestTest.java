@@ -1,6 +1,5 @@
 package io.queztl.guests.stock;
 
-import java.util.Properties;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -17,6 +16,7 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Properties;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -245,19 +245,20 @@ class StockGuestTest {
     }
 
     @ParameterizedTest
-@CsvSource({"(?m)=$, =-", "(?m)^virtio_gpu=, #"})
-void cachedKernelThatLacksDrivers_isFetchedAgain(String entry, String replacement) throws Exception {
-publishSplit();
-Path modules = obtain(StockGuest.Flavour.CLOUD).modules();
-Path index = modules.resolve(StockModules.INDEX);
-Properties whole = StockModules.index(modules);
-Files.writeString(index, Files.readString(index).replaceAll(entry, replacement));
-assertThat(StockModules.index(modules)).isNotEqualTo(whole);
+    @CsvSource({"(?m)=$, =-", "(?m)^virtio_gpu=, #"})
+    void cachedKernelThatLacksDrivers_isFetchedAgain(String entry, String replacement)
+            throws Exception {
+        publishSplit();
+        Path modules = obtain(StockGuest.Flavour.CLOUD).modules();
+        Path index = modules.resolve(StockModules.INDEX);
+        Properties whole = StockModules.index(modules);
+        Files.writeString(index, Files.readString(index).replaceAll(entry, replacement));
+        assertThat(StockModules.index(modules)).isNotEqualTo(whole);
 
-assertThat(StockModules.index(obtain(StockGuest.Flavour.CLOUD).modules())).isEqualTo(whole);
-}
+        assertThat(StockModules.index(obtain(StockGuest.Flavour.CLOUD).modules())).isEqualTo(whole);
+    }
 
-@Test
+    @Test
     void sourcesWithoutAKernel_areNamedAsTheCause() throws Exception {
         publishBusybox();
         assertThatThrownBy(() -> obtain(StockGuest.Flavour.CLOUD))

@@ -32,7 +32,7 @@ record LinkFiles(Path folder) {
     }
 
     /** The link's process id, then a line for each drained member of a group. */
-Path groups() {
+    Path groups() {
         return folder.resolve("link.groups");
     }
 

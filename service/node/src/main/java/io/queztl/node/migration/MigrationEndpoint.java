@@ -222,9 +222,9 @@ public final class MigrationEndpoint {
         try (ControlClient client = ControlClient.connect(RuntimeFolder.of(home), vm.title())) {
             return Operations.ask(client, operation);
         }
-}
+    }
 
-/** Like {@link #ask}; null if the source of the migration has exited, or is exiting. */
+    /** Like {@link #ask}; null if the source of the migration has exited, or is exiting. */
     private <R extends Record> @Nullable R askIfRunning(
             StoredVm vm, String migration, Operation<R> operation) throws InterruptedException {
         long deadline = System.nanoTime() + LOCK_TIMEOUT.toNanos();

@@ -36,12 +36,7 @@ class SeedTest {
     }
 
     @ParameterizedTest
-    @CsvSource({
-        "UTF-8,false",
-        "UTF-8,true",
-        "UTF-16LE,true",
-        "UTF-16BE,true"
-    })
+    @CsvSource({"UTF-8,false", "UTF-8,true", "UTF-16LE,true", "UTF-16BE,true"})
     void unicodeWithAnyLineEnds_isStoredTheSame(String charset, boolean mark) throws IOException {
         for (String end : List.of("\n", "\r\n", "\r")) {
             assertThat(
@@ -52,12 +47,13 @@ class SeedTest {
     }
 
     @Test
-void legacyEncoding_isNamedAsTheCause() {
-assertThatThrownBy(() -> read(TYPED, "windows-1252")).hasMessageEndingWith("is not valid UTF-8 at byte 3; save it as UTF-8.");
-}
+    void legacyEncoding_isNamedAsTheCause() {
+        assertThatThrownBy(() -> read(TYPED, "windows-1252"))
+                .hasMessageEndingWith("is not valid UTF-8 at byte 3; save it as UTF-8.");
+    }
 
-@Test
-void emptyFile_isRefused() throws IOException {
+    @Test
+    void emptyFile_isRefused() throws IOException {
         assertThatThrownBy(() -> read("", "UTF-8")).hasMessageContaining("no settings");
         assertThat(read("version = 1", "UTF-8").text()).isEqualTo("version = 1\n");
     }

@@ -147,24 +147,29 @@ public record GuestDevices(
     }
 
     /**
-     * Adapts to the drivers that Debian's kernel has: takes the generic kernel if the cloud kernel lacks one, and 9P for the shares if virtio-fs is missing.
- */
+     * Adapts to the drivers that Debian's kernel has: takes the generic kernel if the cloud kernel
+     * lacks one, and 9P for the shares if virtio-fs is missing.
+     */
     GuestDevices withDrivers(Home home, Guest.Linux linux, Consumer<String> progress) {
         if (cloudKernelLacksDriver(home, linux, progress)) {
             return new GuestDevices(all, root, mounts, agent, piped, prebooted, true)
                     .withDrivers(home, linux, progress);
         }
         if (!(hasScreen() || uses(Protocol.VIRTIOFS)) || GuestKernel.custom(home, linux) != null) {
-return this;
-}
-Path modules = StockGuest.obtain(CacheFolder.of(home), flavour(), progress).modules();
-if (hasScreen() && !StockModules.has(modules, StockModules.SCREEN)) {
-throw new CommandException(ErrorCode.HOST_FAILURE, "the stock kernel has no driver for a screen; name a kernel with --kernel.");
-}
-return uses(Protocol.VIRTIOFS) && !StockModules.has(modules, StockModules.VIRTIO_FS) ? withNineP() : this;
-}
+            return this;
+        }
+        Path modules = StockGuest.obtain(CacheFolder.of(home), flavour(), progress).modules();
+        if (hasScreen() && !StockModules.has(modules, StockModules.SCREEN)) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "the stock kernel has no driver for a screen; name a kernel with --kernel.");
+        }
+        return uses(Protocol.VIRTIOFS) && !StockModules.has(modules, StockModules.VIRTIO_FS)
+                ? withNineP()
+                : this;
+    }
 
-/** Unlike Debian's, Ubuntu's has no drivers for the watchdog and pvpanic. */
+    /** Unlike Debian's, Ubuntu's has no drivers for the watchdog and pvpanic. */
     private boolean cloudKernelLacksDriver(
             Home home, Guest.Linux linux, Consumer<String> progress) {
         boolean watchdog = has(WatchdogConfig.class);

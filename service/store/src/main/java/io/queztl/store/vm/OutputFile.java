@@ -13,7 +13,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the frames that builds before 0.5.0 stored in a container's file {@code output} ({@code docs/formats/vms.md}).
+ * Reads the frames that builds before 0.5.0 stored in a container's file {@code output} ({@code
+ * docs/formats/vms.md}).
  */
 final class OutputFile implements Closeable {
     /** The most data in a frame. */

@@ -80,10 +80,10 @@ public final class OutputReader implements Closeable {
             return frame;
         }
         long length = pieces.isEmpty() ? log.length() : 0;
-while (pieces.isEmpty() && scanned < length) {
-scan(Math.min(length, scanned + OutputFile.MAX));
-}
-Piece piece = pieces.poll();
+        while (pieces.isEmpty() && scanned < length) {
+            scan(Math.min(length, scanned + OutputFile.MAX));
+        }
+        Piece piece = pieces.poll();
         if (piece == null) {
             return null;
         }

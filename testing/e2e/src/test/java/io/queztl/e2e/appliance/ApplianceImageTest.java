@@ -157,7 +157,7 @@ class ApplianceImageTest {
         machine.start(machine.disk, machine.seed(""));
         machine.awaitReady();
         UpdateFile installed = UpdateFile.of(previous.resolveSibling("queztl.update"));
-machine.await(Pattern.quote("Queztl " + installed.name() + " on m11"));
+        machine.await(Pattern.quote("Queztl " + installed.name() + " on m11"));
         machine.addRemote(Machine.TOKEN);
 
         OwnFolders released = new OwnFolders(folder, PreviousRelease.launcher().command(List.of()));
@@ -173,7 +173,8 @@ machine.await(Pattern.quote("Queztl " + installed.name() + " on m11"));
         assertThat(machine.ssh("ls /boot/EFI/Linux").lines())
                 .as("entries without a counter of tries")
                 .containsExactlyInAnyOrder(
-                        "queztl_" + installed.version() + ".efi", "queztl_" + update.version() + ".efi");
+                        "queztl_" + installed.version() + ".efi",
+                        "queztl_" + update.version() + ".efi");
         assertThat(machine.ssh("bootctl list --no-pager | grep -m 1 title:"))
                 .contains(update.name(), "(default)");
         refused(machine, "not newer", installed.path().toString());

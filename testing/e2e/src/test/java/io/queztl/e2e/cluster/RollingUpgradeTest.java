@@ -162,7 +162,7 @@ class RollingUpgradeTest {
     void nodeByNode_showsBothVersions_andVmsRunMigrateFailOverAndRestoreBetweenThem()
             throws Exception {
         Path previous = PreviousRelease.checkout();
-String old = PreviousRelease.version();
+        String old = PreviousRelease.version();
         for (String node : NODES) {
             Files.createDirectory(folder.resolve(node));
             install(node, previous);

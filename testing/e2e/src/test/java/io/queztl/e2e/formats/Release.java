@@ -18,11 +18,11 @@ import org.jspecify.annotations.Nullable;
 public enum Release {
     BDF240BC,
     C576597B,
-/** 0.5.0. */
-FCC9CB32;
+    /** 0.5.0. */
+    FCC9CB32;
 
-/** Only its calls must work with today's; stored data of all must open. */
-static final Release PREVIOUS = FCC9CB32;
+    /** Only its calls must work with today's; stored data of all must open. */
+    static final Release PREVIOUS = FCC9CB32;
 
     public String commit() {
         return name().toLowerCase(Locale.ROOT);

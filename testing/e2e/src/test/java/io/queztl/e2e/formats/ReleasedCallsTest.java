@@ -63,9 +63,9 @@ class ReleasedCallsTest {
         assertThat(calls).hasSizeGreaterThan(WireNames.SERVED.size());
         for (String call : calls) {
             List<String> lines = call.lines().toList();
-if (lines.getFirst().equals("# " + WireNames.RETIRED)) {
-continue;
-}
+            if (lines.getFirst().equals("# " + WireNames.RETIRED)) {
+                continue;
+            }
             try (Chain chain = new Chain()) {
                 for (String line : lines.subList(1, lines.size())) {
                     chain.pass(line);

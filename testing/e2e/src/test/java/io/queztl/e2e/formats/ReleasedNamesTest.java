@@ -1,7 +1,5 @@
 package io.queztl.e2e.formats;
 
-import org.junit.jupiter.params.provider.EnumSource;
-import org.junit.jupiter.params.ParameterizedTest;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -25,6 +23,8 @@ import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** Java names are keys in JSON, so a rename would break stored files and rolling upgrades. */
 class ReleasedNamesTest {
@@ -39,7 +39,7 @@ class ReleasedNamesTest {
                 new ArrayList<>(Files.readAllLines(Release.PREVIOUS.file("wire-names.txt")));
         assertThat(lost).isNotEmpty();
         lost.removeAll(WireNames.all());
-lost.removeIf(line -> line.startsWith(WireNames.RETIRED + " "));
+        lost.removeIf(line -> line.startsWith(WireNames.RETIRED + " "));
         assertThat(lost).as("renamed, removed or changed; see docs/formats/README.md").isEmpty();
     }
 
@@ -63,8 +63,8 @@ lost.removeIf(line -> line.startsWith(WireNames.RETIRED + " "));
     }
 
     @ParameterizedTest
-@EnumSource(names = {"BDF240BC", "FCC9CB32"})
-void everyChangeInRaftsLog_isReadAndWrittenWhole(Release release) throws Exception {
+    @EnumSource(names = {"BDF240BC", "FCC9CB32"})
+    void everyChangeInRaftsLog_isReadAndWrittenWhole(Release release) throws Exception {
         LedgerFormat format = new LedgerFormat(HOME, ClusterState.VERSION);
         List<String> entries = Files.readAllLines(release.file("changes.jsonl"));
         assertThat(entries).isNotEmpty();
@@ -82,8 +82,8 @@ void everyChangeInRaftsLog_isReadAndWrittenWhole(Release release) throws Excepti
     }
 
     @ParameterizedTest
-@EnumSource(names = {"BDF240BC", "FCC9CB32"})
-void everySmallFile_isReadAndWrittenWhole(Release release) throws Exception {
+    @EnumSource(names = {"BDF240BC", "FCC9CB32"})
+    void everySmallFile_isReadAndWrittenWhole(Release release) throws Exception {
         String[] names = requireNonNull(release.file("records").toFile().list());
         assertThat(WireNames.FILES).containsKeys(names);
         for (String name : names) {

@@ -34,7 +34,14 @@ class StoredSchedulesTest {
     private LocalNode node() {
         String data = folder + "/data";
         return new LocalNode(
-                new Home(Map.of("XDG_DATA_HOME", data, "XDG_RUNTIME_DIR", data, "XDG_CACHE_HOME", data)));
+                new Home(
+                        Map.of(
+                                "XDG_DATA_HOME",
+                                data,
+                                "XDG_RUNTIME_DIR",
+                                data,
+                                "XDG_CACHE_HOME",
+                                data)));
     }
 
     private Backups backups() {
@@ -68,15 +75,18 @@ class StoredSchedulesTest {
     void backups_areIntactAndProtected_andARestoreSharesTheRestoredVolume() throws Exception {
         List<BackupInfo> all = backups().verify(List.of(), place());
         assertThat(all).hasSize(3).allMatch(backup -> backup.damaged() == null);
-        List<String> web = all.stream().map(BackupInfo::name).filter(name -> name.startsWith("web")).toList();
-        assertThatThrownBy(() -> backups().remove(web, place(), _ -> {})).hasMessageContaining("protect");
+        List<String> web =
+                all.stream().map(BackupInfo::name).filter(name -> name.startsWith("web")).toList();
+        assertThatThrownBy(() -> backups().remove(web, place(), _ -> {}))
+                .hasMessageContaining("protect");
 
         backups().restore("web", place(), null, _ -> {});
         assertThat(node().volumes().users("shared")).hasSize(2);
         backups().restoreVolume("web", place(), "shared", "copy", _ -> {});
         assertThat(node().volumes().list())
                 .hasSize(2)
-                .allSatisfy(volume -> assertThat(volume.folder().resolve("orders")).hasContent("order 1\n"));
+                .allSatisfy(volume ->
+                        assertThat(volume.folder().resolve("orders")).hasContent("order 1\n"));
     }
 
     @Test

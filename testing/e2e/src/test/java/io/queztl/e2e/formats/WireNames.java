@@ -1,7 +1,5 @@
 package io.queztl.e2e.formats;
 
-import io.queztl.store.backup.StoredSchedule;
-import io.queztl.base.Secret;
 import io.queztl.api.LaunchJson;
 import io.queztl.api.Node;
 import io.queztl.api.VmDefinition;
@@ -17,6 +15,7 @@ import io.queztl.api.control.VmStream;
 import io.queztl.api.migration.MigrationStatus;
 import io.queztl.api.spec.PlacementSpec;
 import io.queztl.api.spec.VmSpecJson;
+import io.queztl.base.Secret;
 import io.queztl.cluster.access.AccessPeer;
 import io.queztl.cluster.backup.BackupPeer;
 import io.queztl.cluster.checkpoint.CheckpointPeer;
@@ -36,6 +35,7 @@ import io.queztl.cluster.view.VmOwner;
 import io.queztl.docker.cluster.Engine;
 import io.queztl.node.serve.PeerService;
 import io.queztl.runner.migration.RunSetup;
+import io.queztl.store.backup.StoredSchedule;
 import io.queztl.store.checkpoint.CheckpointStatus;
 import io.queztl.store.checkpoint.Lineage;
 import io.queztl.store.network.NetworkPlan;
@@ -99,9 +99,9 @@ final class WireNames {
                     VmOwner.class);
 
     /** The previous release has this call, but sends it only to nodes that are older still. */
-static final String RETIRED = "BackupService.schedule";
+    static final String RETIRED = "BackupService.schedule";
 
-/** What travels outside of calls: in Raft's log, to and from runners, and between runners. */
+    /** What travels outside of calls: in Raft's log, to and from runners, and between runners. */
     private static final List<Class<?>> MESSAGES =
             List.of(
                     Change.class,
@@ -111,29 +111,18 @@ static final String RETIRED = "BackupService.schedule";
 
     /** The records that are stored as small JSON files, by their files' names. */
     static final Map<String, Class<? extends Record>> FILES =
-            Map.of(
-                    "aside.json",
-                    AsideStore.Origin.class,
-                    "belongings.json",
-                    Belongings.class,
-"backup.json",
-StoredSchedule.class,
-                    "checkpoint.json",
-                    CheckpointStatus.class,
-                    "cluster.state",
-                    NetworkPlan.class,
-                    "lineage.json",
-                    Lineage.class,
-                    "migration.json",
-                    MigrationStatus.class,
-                    "place.json",
-                    Place.class,
-                    "placement.json",
-                    PlacementSpec.class,
-                    "restarts.json",
-                    Restarts.class,
-                    "resume.json",
-                    RestoredState.Resume.class);
+            Map.ofEntries(
+                    Map.entry("aside.json", AsideStore.Origin.class),
+                    Map.entry("backup.json", StoredSchedule.class),
+                    Map.entry("belongings.json", Belongings.class),
+                    Map.entry("checkpoint.json", CheckpointStatus.class),
+                    Map.entry("cluster.state", NetworkPlan.class),
+                    Map.entry("lineage.json", Lineage.class),
+                    Map.entry("migration.json", MigrationStatus.class),
+                    Map.entry("place.json", Place.class),
+                    Map.entry("placement.json", PlacementSpec.class),
+                    Map.entry("restarts.json", Restarts.class),
+                    Map.entry("resume.json", RestoredState.Resume.class));
 
     private final SortedSet<String> lines = new TreeSet<>();
     private final Set<Class<?>> visited = new HashSet<>();

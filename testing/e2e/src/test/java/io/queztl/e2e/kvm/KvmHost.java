@@ -111,8 +111,7 @@ final class KvmHost {
      */
     static KvmHost withIommu(Path job, String devices) throws Exception {
         KvmHost host = new KvmHost(job);
-        StockGuest generic =
-                StockGuest.obtain(CACHE, StockGuest.Flavour.GENERIC, _ -> {});
+        StockGuest generic = StockGuest.obtain(CACHE, StockGuest.Flavour.GENERIC, _ -> {});
         host.install(generic, "debian-generic");
         host.bed
                 .env("KVM_BED_QUEZTL", "")

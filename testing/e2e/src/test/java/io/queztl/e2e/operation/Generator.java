@@ -81,9 +81,9 @@ final class Generator {
     }
 
     /** Returns the scenario of a seed. One that is divisible by four has a cluster. */
-static Scenario generate(long seed) {
-Generator generator = new Generator(seed);
-generator.generate();
+    static Scenario generate(long seed) {
+        Generator generator = new Generator(seed);
+        generator.generate();
         return new Scenario(seed, generator.hosts, List.copyOf(generator.actions));
     }
 
@@ -132,9 +132,7 @@ generator.generate();
         maybe(
                 commands,
                 1,
-                () ->
-                        ofBackup((_, place) ->
-                                new Recover(place, chance(50), chance(30))));
+                () -> ofBackup((_, place) -> new Recover(place, chance(50), chance(30))));
         if (chance(60)) {
             commands.addAll(Collections.nCopies(3, this::schedule));
             commands.addAll(
@@ -143,10 +141,7 @@ generator.generate();
         }
         maybe(commands, 1, () -> new Skip(pick(List.of(2, 24, 200))));
         maybe(commands, 1, () -> ofBackup((vm, place) -> new Protect(vm, place, chance(70))));
-            maybe(
-                    commands,
-                    1,
-                    () -> ofBackup((vm, place) -> new RestoreVolume(vm, place, chance(50))));
+        maybe(commands, 1, () -> ofBackup((vm, place) -> new RestoreVolume(vm, place, chance(50))));
     }
 
     private void chooseFaults() {

@@ -134,9 +134,7 @@ class ModelTest {
         assertThat(Generator.generate(7)).isEqualTo(Generator.generate(7));
         Set<Class<?>> used = new HashSet<>();
         for (long seed = 0; seed < 200; seed++) {
-            Generator.generate(seed)
-                    .actions()
-                    .forEach(each -> used.add(each.step().getClass()));
+            Generator.generate(seed).actions().forEach(each -> used.add(each.step().getClass()));
         }
         assertThat(
                         Stream.of(

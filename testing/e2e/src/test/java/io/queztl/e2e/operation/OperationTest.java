@@ -32,8 +32,7 @@ class OperationTest {
     @LongTest
     @Timeout(value = 24, unit = TimeUnit.HOURS)
     void newSeeds_breakNoPromise() throws Exception {
-        Search search =
-                Search.ofCheckout();
+        Search search = Search.ofCheckout();
         long first = Seeds.seed("OperationTest");
         long minutes =
                 Long.getLong(

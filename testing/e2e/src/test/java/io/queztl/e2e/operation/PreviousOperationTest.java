@@ -1,7 +1,5 @@
 package io.queztl.e2e.operation;
 
-import io.queztl.e2e.support.PreviousRelease;
-import java.nio.file.Path;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.api.access.Role;
@@ -15,7 +13,9 @@ import io.queztl.e2e.operation.VmSteps.Create;
 import io.queztl.e2e.operation.VmSteps.Migrate;
 import io.queztl.e2e.operation.VmSteps.Write;
 import io.queztl.e2e.support.Launcher;
+import io.queztl.e2e.support.PreviousRelease;
 import io.queztl.testkit.LongTest;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -52,7 +52,7 @@ class PreviousOperationTest {
             actions.add(new Action(number, number, 0, step.getKey(), Role.ADMIN, step.getValue()));
         }
         Path checkout = PreviousRelease.checkout();
-Launcher previous = new Launcher(checkout.resolve("queztl"), checkout + "/target/test-aot");
+        Launcher previous = new Launcher(checkout.resolve("queztl"), checkout + "/target/test-aot");
         Search search = Search.ofCheckout();
         Outcome outcome =
                 Driver.run(

@@ -17,7 +17,7 @@ import java.util.stream.Collectors;
  *
  * @param patience how long Queztl may take for what it does by itself
  */
-record Search(Launcher launcher,  Duration patience) {
+record Search(Launcher launcher, Duration patience) {
     /** The numbers of the steps to run, separated by commas; by default all. */
     private static final String STEPS = "queztl.operation.steps";
 

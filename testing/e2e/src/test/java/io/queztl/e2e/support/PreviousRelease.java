@@ -38,11 +38,11 @@ public final class PreviousRelease {
     }
 
     /** Returns what it calls itself, which depends on whether its commit has the tag. */
-public static String version() throws IOException, InterruptedException {
-return Files.readString(checkout().resolve("target/dist/.version")).strip();
-}
+    public static String version() throws IOException, InterruptedException {
+        return Files.readString(checkout().resolve("target/dist/.version")).strip();
+    }
 
-/** Returns its script {@code queztl}. */
+    /** Returns its script {@code queztl}. */
     public static Launcher launcher() throws IOException, InterruptedException {
         return new Launcher(checkout().resolve("queztl"), "off");
     }

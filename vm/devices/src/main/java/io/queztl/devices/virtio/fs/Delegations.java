@@ -69,7 +69,9 @@ final class Delegations {
         this.gate = gate;
     }
 
-    /** Sets whether the guest's agent can recall a file; one from a snapshot before 0.5.0 cannot. */
+    /**
+     * Sets whether the guest's agent can recall a file; one from a snapshot before 0.5.0 cannot.
+     */
     synchronized void setRecallable(boolean value) {
         recallable = value;
     }
