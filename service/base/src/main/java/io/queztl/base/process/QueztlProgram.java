@@ -67,7 +67,8 @@ public final class QueztlProgram {
                     "-XX:CompilationMode=quick-only",
                     "-XX:Tier3InvocationThreshold=2000",
                     "-XX:Tier3MinInvocationThreshold=1000",
-                    "-XX:Tier3CompileThreshold=15000");
+                    "-XX:Tier3CompileThreshold=15000",
+                    "-XX:UserThreadWaitAttemptsAtExit=0");
 
     private static final List<String> LINK_HEAP = List.of("-Xms16m", "-Xmn8m");
 
