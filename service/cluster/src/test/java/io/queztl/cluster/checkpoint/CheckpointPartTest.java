@@ -170,7 +170,7 @@ class CheckpointPartTest extends HoldersFixture {
     /** Waits until exactly these nodes have all that has been written. */
     private void awaitProtection(Daemon owner, String... nodes) throws Exception {
         Instant now = Instant.now();
-        await(
+        runUntil(
                 "a checkpoint on " + List.of(nodes),
                 () -> {
                     CheckpointInfo info = info(owner);
@@ -227,7 +227,7 @@ class CheckpointPartTest extends HoldersFixture {
 
         writeAll(b);
         awaitProtection(b, "c");
-        await("the deletion of the VM's own copy", () -> !Files.exists(b.copy(ID)));
+        runUntil("the deletion of the VM's own copy", () -> !Files.exists(b.copy(ID)));
         b.stop();
         Daemon d = new Daemon("d");
         restore(d, assign(d));
@@ -248,7 +248,7 @@ class CheckpointPartTest extends HoldersFixture {
 
         a.local.store().remove(a.local.store().get(ID));
         store.commit(new VmChange.RemoveVm(ID, "a", epoch()));
-        await(
+        runUntil(
                 "the deletion",
                 () -> !Files.exists(daemon("b").copy(ID)) && !Files.exists(daemon("c").copy(ID)));
     }
@@ -261,7 +261,7 @@ class CheckpointPartTest extends HoldersFixture {
         c.stop();
         writeAll(a);
         awaitProtection(a, "b");
-        await(
+        runUntil(
                 "a report",
                 () -> String.valueOf(info(a).problem()).contains("node 'c': it does not answer"));
         c.start();
@@ -271,11 +271,11 @@ class CheckpointPartTest extends HoldersFixture {
         Daemon d = new Daemon("d");
         awaitProtection(a, "b", "d");
         c.start();
-        await("the deletion of the replaced copy", () -> !Files.exists(c.copy(ID)));
+        runUntil("the deletion of the replaced copy", () -> !Files.exists(c.copy(ID)));
 
         store.commit(new MigrationChange.SetDrained("b", true));
         awaitProtection(a, "c", "d");
-        await("the deletion of the drained copy", () -> !Files.exists(daemon("b").copy(ID)));
+        runUntil("the deletion of the drained copy", () -> !Files.exists(daemon("b").copy(ID)));
         a.stop();
         restore(d, assign(d));
         assertThat(contents(d)).isEqualTo(contents(a));
@@ -306,7 +306,7 @@ class CheckpointPartTest extends HoldersFixture {
                     .isFalse();
             writeAll(a);
             awaitProtection(a, "b");
-            await(
+            runUntil(
                     "a report",
                     () ->
                             String.valueOf(info(a).problem())
@@ -406,7 +406,7 @@ class CheckpointPartTest extends HoldersFixture {
         assertThat(VolumePaths.disk(b.home, "db")).exists();
 
         store.commit(new FailoverChange.DeclineFailover(ID, epoch(), null));
-        await("the deletion", () -> b.local.store().folder(ID) == null);
+        runUntil("the deletion", () -> b.local.store().folder(ID) == null);
         assertThat(b.local.volumes().find("db")).isNull();
     }
 
@@ -439,7 +439,7 @@ class CheckpointPartTest extends HoldersFixture {
 
         backUp(true);
 
-        await(
+        runUntil(
                 "a report",
                 () -> String.valueOf(info(a).problem()).contains("older than a checkpoint"));
         assertThat(a.recovery().age(a.local.store().get(ID)))
@@ -498,9 +498,9 @@ class CheckpointPartTest extends HoldersFixture {
         assertThat(loss.get()).isNull();
 
         store.commit(new SettingChange.Configure("failover-max-loss", "60"));
-        await("no loss for a stopped VM", () -> Objects.equals(loss.get(), 0L));
+        runUntil("no loss for a stopped VM", () -> Objects.equals(loss.get(), 0L));
         store.commit(new FailoverChange.SetWanted(ID, epoch(), 0, true));
-        await("a promise", () -> loss.get() instanceof Long seconds && seconds >= 6);
+        runUntil("a promise", () -> loss.get() instanceof Long seconds && seconds >= 6);
     }
 
     @Test

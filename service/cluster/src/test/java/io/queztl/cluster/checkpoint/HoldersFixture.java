@@ -1,6 +1,7 @@
 package io.queztl.cluster.checkpoint;
 
 import static java.util.Objects.requireNonNull;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.rpc.RpcClient;
@@ -17,6 +18,7 @@ import io.queztl.cluster.peer.Peers;
 import io.queztl.cluster.state.Member;
 import io.queztl.cluster.state.MemberChange;
 import io.queztl.cluster.state.MemoryStore;
+import io.queztl.limits.Evidence;
 import io.queztl.node.DaemonClient;
 import io.queztl.node.LocalNode;
 import io.queztl.store.cluster.MemberFile;
@@ -31,7 +33,6 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -86,7 +87,15 @@ abstract class HoldersFixture {
                     node -> requireNonNull(daemons.get(node)).listener == null ? null : alive;
             cluster =
                     new Cluster(
-                            name, local, store, this, server, health, 1, log::add, new VmShares());
+                            name,
+                            local,
+                            store,
+                            this,
+                            server,
+                            health,
+                            1,
+                            line -> note(name, line),
+                            new VmShares());
             part = new CheckpointPart(cluster);
             listener = LocalListener.open(home, server);
         }
@@ -132,28 +141,29 @@ abstract class HoldersFixture {
         }
     }
 
+    private void note(String node, String line) {
+        log.add(line);
+        Evidence.note(node + ": " + line);
+    }
+
     final Daemon daemon(String name) {
         return requireNonNull(daemons.get(name));
     }
 
     /** Runs the loops of the daemons until a condition holds. */
-    final void await(String what, Callable<Boolean> condition) throws Exception {
-        long end =
-                System.nanoTime()
-                        + TimeUnit.SECONDS.toNanos(Integer.getInteger("queztl.test.patience", 120));
-        while (!condition.call()) {
-            if (System.nanoTime() - end > 0) {
-                throw new AssertionError(
-                        "timed out waiting for %s: %s %s"
-                                .formatted(what, store.current().checkpoints(), log));
-            }
-            for (Daemon each : daemons.values()) {
-                if (each.part != null) {
-                    each.part.reconcile(store.current());
-                }
-            }
-            Thread.sleep(20);
-        }
+    final void runUntil(String what, Callable<Boolean> condition) throws Exception {
+        await(what)
+                .until(() -> {
+                    if (condition.call()) {
+                        return true;
+                    }
+                    for (Daemon each : daemons.values()) {
+                        if (each.part != null) {
+                            each.part.reconcile(store.current());
+                        }
+                    }
+                    return false;
+                });
     }
 
     @AfterEach

@@ -2,6 +2,7 @@ package io.queztl.cluster.member;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.access.TokenInfo;
 import io.queztl.api.cluster.NodeAddress;
@@ -125,7 +126,7 @@ class AdmissionTest extends NodesFixture {
         Path hold = Files.createFile(b.folder.resolve("join-admitted"));
         FutureTask<?> join = new FutureTask<>(() -> b.join(token));
         Thread thread = Thread.ofPlatform().start(join);
-        await("the admission", () -> Files.exists(b.folder.resolve("join-admitted.reached")));
+        await("the admission").until(() -> Files.exists(b.folder.resolve("join-admitted.reached")));
         thread.interrupt();
         thread.join();
         Files.delete(hold);

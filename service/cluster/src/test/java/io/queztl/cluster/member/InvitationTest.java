@@ -1,6 +1,7 @@
 package io.queztl.cluster.member;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.cluster.Invitations;
@@ -34,7 +35,7 @@ class InvitationTest extends NodesFixture {
         b.stop();
         FileTrees.deleteQuietly(b.files());
         b.start();
-        await("b's silence", () -> !a.status().nodes().getLast().reachable());
+        await("b's silence").until(() -> !a.status().nodes().getLast().reachable());
         NodeAddress elsewhere = node().address;
         refused(
                 ErrorCode.CONFLICT,

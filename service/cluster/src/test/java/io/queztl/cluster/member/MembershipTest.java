@@ -1,6 +1,7 @@
 package io.queztl.cluster.member;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.cluster.NodeInfo;
 import io.queztl.base.ErrorCode;
@@ -86,8 +87,8 @@ class MembershipTest extends NodesFixture {
 
         a.start();
         b.start();
-        await("a to learn of its removal", () -> !Files.exists(a.files()));
-        await("b to adopt the recovered state", () -> has(b, "after"));
+        await("a to learn of its removal").until(() -> !Files.exists(a.files()));
+        await("b to adopt the recovered state").until(() -> has(b, "after"));
         assertThat(b.store().commit(mark("again")).members()).containsOnlyKeys("b", "c");
     }
 
@@ -106,12 +107,12 @@ class MembershipTest extends NodesFixture {
         TestNode b = joined(a);
         int next = ClusterState.VERSION + 1;
         b.start(next);
-        await("b's version", () -> a.store().current().roster().version("b") == next);
+        await("b's version").until(() -> a.store().current().roster().version("b") == next);
         b.store().commit(mark("old"));
         refused(ErrorCode.CONFLICT, "newer Queztl on a", () -> b.store().commit(mark("new"), next));
 
         a.start(next);
-        await("a's version", () -> b.store().current().roster().version("a") == next);
+        await("a's version").until(() -> b.store().current().roster().version("a") == next);
         assertThat(b.store().commit(mark("new"), next).roster().tokens())
                 .containsKeys("old", "new");
 
@@ -151,15 +152,14 @@ class MembershipTest extends NodesFixture {
                     changes += 50;
                 }
                 long stopAt = first + changes - 150;
-                await("some changes", () -> d.store().current().index() > stopAt);
+                await("some changes").until(() -> d.store().current().index() > stopAt);
                 leader.stop();
                 for (Future<?> writer : writers) {
                     writer.get();
                 }
                 leader.start();
-                await(
-                        "all to answer",
-                        () -> d.status().nodes().stream().allMatch(NodeInfo::reachable));
+                await("all to answer")
+                        .until(() -> d.status().nodes().stream().allMatch(NodeInfo::reachable));
             }
         }
         for (TestNode node : nodes) {
@@ -192,11 +192,11 @@ class MembershipTest extends NodesFixture {
         assertThat(bytesOfLog(a)).as("the log, of 5.8 MB written").isLessThan(5 << 20);
 
         c.start();
-        await("five voters", () -> c.voters().size() == 5);
+        await("five voters").until(() -> c.voters().size() == 5);
         // The rest is a majority only with c.
         a.stop();
         b.stop();
-        await("a quorum", () -> c.status().quorum());
+        await("a quorum").until(() -> c.status().quorum());
         assertThat(c.store().commit(mark("by c")).roster().tokens()).containsKey("last");
 
         for (TestNode node : List.of(c, d, e)) {
@@ -206,7 +206,7 @@ class MembershipTest extends NodesFixture {
         assertThat(has(c, "by c")).as("the state without a quorum").isTrue();
         a.start();
         b.start();
-        await("a quorum", () -> a.status().quorum());
+        await("a quorum").until(() -> a.status().quorum());
         assertThat(a.store().latest().roster().tokens()).containsKey("by c");
     }
 
@@ -219,9 +219,9 @@ class MembershipTest extends NodesFixture {
         c.stop();
         TestNode d = joined(a);
         TestNode e = joined(a);
-        await("five voters", () -> a.voters().size() == 5);
+        await("five voters").until(() -> a.voters().size() == 5);
         a.store().commit(mark("last"));
-        await("all logs", () -> has(d, "last") && has(e, "last"));
+        await("all logs").until(() -> has(d, "last") && has(e, "last"));
         for (TestNode node : List.of(a, b, d, e)) {
             node.stop();
         }
@@ -229,12 +229,12 @@ class MembershipTest extends NodesFixture {
         // Without a leader, c gets the ledger with the new keys, but no entries of Raft's log.
         a.start();
         c.start();
-        await("the ledger", () -> has(c, "last"));
+        await("the ledger").until(() -> has(c, "last"));
         a.stop();
 
         d.start();
         e.start();
-        await("a quorum", () -> c.status().quorum());
+        await("a quorum").until(() -> c.status().quorum());
         assertThat(c.store().commit(mark("by c")).roster().tokens()).containsKey("last");
         assertThat(c.log).anyMatch(line -> line.contains("added while it was away"));
     }
@@ -261,12 +261,12 @@ class MembershipTest extends NodesFixture {
             members.remove(gone);
             if (members.size() % 2 == 0) {
                 gone.stop();
-                await("a quorum", () -> members.getLast().status().quorum());
+                await("a quorum").until(() -> members.getLast().status().quorum());
             }
             members.getLast().service().leave(gone.name, members.size() % 2 == 0);
             counts.add(members.getLast().voters().size());
             gone.start();
-            await("the removed node to learn it", () -> !gone.isMember());
+            await("the removed node to learn it").until(() -> !gone.isMember());
         }
         assertThat(counts).containsExactly(5, 5, 3, 3, 1, 1);
     }
@@ -282,16 +282,15 @@ class MembershipTest extends NodesFixture {
         FileTrees.deleteQuietly(c.files().resolve("raft"));
         c.start();
 
-        await(
-                "a new seat",
-                () ->
+        await("a new seat")
+                .until(() ->
                         a.store().current().roster().seats().get("c") instanceof Seat seat
                                 && !seat.equals(old)
                                 && seat.phase() == Seat.Phase.VOTING
                                 && a.voters().size() == 3);
         assertThat(c.log).anyMatch(line -> line.contains("the log is missing"));
         a.stop();
-        await("a quorum", () -> b.status().quorum());
+        await("a quorum").until(() -> b.status().quorum());
     }
 
     @Test
@@ -300,7 +299,7 @@ class MembershipTest extends NodesFixture {
         TestNode a = founder();
         TestNode b = joined(a);
         a.store().commit(mark("kept"));
-        await("the listener's copy", () -> has(b, "kept"));
+        await("the listener's copy").until(() -> has(b, "kept"));
         a.stop();
         b.start();
 
@@ -308,7 +307,7 @@ class MembershipTest extends NodesFixture {
         b.start();
         assertThat(b.store().commit(mark("new")).roster().tokens()).containsKey("kept");
         a.start();
-        await("the old voter to follow", () -> has(a, "new"));
+        await("the old voter to follow").until(() -> has(a, "new"));
         assertThat(a.voters()).containsExactly("b");
     }
 }

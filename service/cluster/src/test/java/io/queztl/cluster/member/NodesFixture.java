@@ -2,19 +2,18 @@ package io.queztl.cluster.member;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.state.Change;
 import io.queztl.cluster.state.MemberChange;
+import io.queztl.limits.Subnets;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.Callable;
-import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.TimeUnit;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.io.TempDir;
@@ -23,11 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 abstract class NodesFixture {
     @TempDir Path folder = Path.of("");
     final List<TestNode> nodes = new ArrayList<>();
-    private final String subnet =
-            "127.%d.%d."
-                    .formatted(
-                            ThreadLocalRandom.current().nextInt(100, 250),
-                            ThreadLocalRandom.current().nextInt(250));
+    private final String subnet = Subnets.reserve();
 
     /** Returns a further node, which is in no cluster. */
     final TestNode node() throws IOException {
@@ -53,7 +48,7 @@ abstract class NodesFixture {
     }
 
     final TestNode leader(TestNode member) throws Exception {
-        await("a leader", () -> member.status().quorum());
+        await("a leader").until(() -> member.status().quorum());
         String name = member.status().leader();
         return nodes.stream().filter(node -> node.name.equals(name)).findFirst().orElseThrow();
     }
@@ -72,18 +67,6 @@ abstract class NodesFixture {
                 .hasMessageContaining(words)
                 .isInstanceOfSatisfying(
                         CommandException.class, e -> assertThat(e.code()).isEqualTo(code));
-    }
-
-    final void await(String what, Callable<Boolean> condition) throws Exception {
-        long end = System.nanoTime() + TimeUnit.MINUTES.toNanos(3);
-        while (!condition.call()) {
-            if (System.nanoTime() - end > 0) {
-                throw new AssertionError(
-                        "timed out waiting for %s; logs: %s"
-                                .formatted(what, nodes.stream().map(node -> node.log).toList()));
-            }
-            Thread.sleep(20);
-        }
     }
 
     @AfterEach

@@ -1,6 +1,7 @@
 package io.queztl.cluster.member;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.cluster.state.Seat;
 import io.queztl.testkit.LongTest;
@@ -50,7 +51,7 @@ class RandomMembershipTest extends NodesFixture {
 
             // The returning member gets the new keys from one that it knows.
             runOnly(List.of(away, known));
-            await("the ledger", () -> has(away, acknowledged.getLast()));
+            await("the ledger").until(() -> has(away, acknowledged.getLast()));
             runOnly(majority);
             commit();
         }
@@ -110,12 +111,13 @@ class RandomMembershipTest extends NodesFixture {
     /** Commits a change, and waits until it has reached all nodes that run. */
     private void commit() throws Exception {
         TestNode client = running.get(random.nextInt(running.size()));
-        await("a quorum", () -> client.status().quorum());
+        await("a quorum").until(() -> client.status().quorum());
         String key = "change " + acknowledged.size();
         acknowledged.add(key);
         assertThat(client.store().commit(mark(key)).roster().tokens().keySet())
                 .containsAll(acknowledged);
-        await(key, () -> running.stream().allMatch(node -> has(node, key) && isSettled(node)));
+        await(key)
+                .until(() -> running.stream().allMatch(node -> has(node, key) && isSettled(node)));
     }
 
     private static Map<String, Seat> seats(TestNode node) {

@@ -2,6 +2,7 @@ package io.queztl.cluster.member;
 
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.cluster.NodeAddress;
@@ -46,9 +47,8 @@ class RestoredLogTest extends NodesFixture {
 
     private void awaitMark(TestNode node) throws Exception {
         long position = node.store().latest().index();
-        await(
-                "the mark of " + node.name,
-                () -> requireNonNull(node.store().report().logged()) >= position);
+        await("the mark of " + node.name)
+                .until(() -> requireNonNull(node.store().report().logged()) >= position);
     }
 
     @Test
@@ -66,14 +66,15 @@ class RestoredLogTest extends NodesFixture {
         b.start();
         c.start();
 
-        await(
-                "b to abstain",
-                () -> b.log.stream().anyMatch(line -> line.contains("may be from a backup")));
+        await("b to abstain")
+                .until(() ->
+                        b.log.stream().anyMatch(line -> line.contains("may be from a backup")));
         assertThat(b.store().report().seat()).isZero();
         a.start();
-        await("a quorum", () -> c.status().quorum());
+        await("a quorum").until(() -> c.status().quorum());
         assertThat(c.store().latest().roster().tokens()).containsKey("on a and b");
-        await("b to vote again", () -> b.store().report().seat() > 0 && a.voters().size() == 3);
+        await("b to vote again")
+                .until(() -> b.store().report().seat() > 0 && a.voters().size() == 3);
     }
 
     @Test
@@ -93,9 +94,8 @@ class RestoredLogTest extends NodesFixture {
 
         b.start();
 
-        await(
-                "a new seat",
-                () ->
+        await("a new seat")
+                .until(() ->
                         a.store().current().roster().seats().get("b") instanceof Seat seat
                                 && !seat.equals(old)
                                 && seat.phase() == Seat.Phase.VOTING);
@@ -113,7 +113,7 @@ class RestoredLogTest extends NodesFixture {
 
         a.start();
 
-        await("a quorum", () -> a.status().quorum());
+        await("a quorum").until(() -> a.status().quorum());
         assertThat(a.store().commit(mark("new")).roster().tokens()).containsKey("later");
         assertThat(b.store().latest().roster().tokens()).containsKey("new");
     }
@@ -147,15 +147,14 @@ class RestoredLogTest extends NodesFixture {
         awaitAddresses(all);
 
         a.stop(); // the rest is a majority only with b
-        await("a quorum", () -> c.status().quorum());
+        await("a quorum").until(() -> c.status().quorum());
         assertThat(c.store().commit(mark("after")).roster().tokens()).containsKey("before");
     }
 
     private void awaitAddresses(Map<String, NodeAddress> all) throws Exception {
         for (TestNode node : nodes) {
-            await(
-                    "the addresses on " + node.name,
-                    () ->
+            await("the addresses on " + node.name)
+                    .until(() ->
                             node.store().current().members().values().stream()
                                     .allMatch(member ->
                                             member.address().equals(all.get(member.name()))));

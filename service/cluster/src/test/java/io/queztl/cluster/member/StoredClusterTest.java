@@ -1,6 +1,7 @@
 package io.queztl.cluster.member;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.spec.PlacementSpec;
 import io.queztl.base.files.DataFolder;
@@ -100,9 +101,8 @@ class StoredClusterTest extends NodesFixture {
         a.start(version);
         Change moved = new MemberChange.SetAddress("a", a.address);
         if (version >= moved.version()) {
-            await(
-                    "the node's new address",
-                    () -> a.store().latest().member("a").address().equals(a.address));
+            await("the node's new address")
+                    .until(() -> a.store().latest().member("a").address().equals(a.address));
             stored = moved.apply(stored).at(stored.index() + 1);
         }
         ClusterState state = a.store().latest();
@@ -115,8 +115,8 @@ class StoredClusterTest extends NodesFixture {
         assertThat(state).isEqualTo(stored);
 
         a.start();
-        await("the restart", a.service()::isRunning);
-        await("the node's version", () -> a.store().current().supports(ClusterState.VERSION));
+        await("the restart").until(a.service()::isRunning);
+        await("the node's version").until(() -> a.store().current().supports(ClusterState.VERSION));
         assertThat(a.store().commit(mark("new")).roster().tokens()).hasSize(2);
         return state;
     }

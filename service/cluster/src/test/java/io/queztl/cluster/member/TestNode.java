@@ -7,6 +7,7 @@ import io.queztl.base.Secret;
 import io.queztl.base.files.Home;
 import io.queztl.cluster.raft.RaftStore;
 import io.queztl.cluster.state.ClusterState;
+import io.queztl.limits.Evidence;
 import io.queztl.node.LocalNode;
 import io.queztl.store.cluster.MemberFile;
 import java.io.IOException;
@@ -57,7 +58,12 @@ final class TestNode {
                     cluster = built;
                     return List.of();
                 },
-                log::add);
+                this::note);
+    }
+
+    private void note(String line) {
+        log.add(line);
+        Evidence.note(name + ": " + line);
     }
 
     MemberService service() {
@@ -85,7 +91,7 @@ final class TestNode {
     }
 
     ClusterStatus join(Secret token) throws InterruptedException {
-        return service.join(token, name, address, log::add);
+        return service.join(token, name, address, this::note);
     }
 
     ClusterStatus status() {

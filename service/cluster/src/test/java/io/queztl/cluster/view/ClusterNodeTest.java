@@ -3,6 +3,7 @@ package io.queztl.cluster.view;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.StopOptions;
 import io.queztl.api.VmDefinition;
@@ -214,14 +215,14 @@ class ClusterNodeTest extends ViewFixture {
                     a.command().watch(Instant.EPOCH, events::add, () -> events.size() < 5);
                     return true;
                 });
-        await(() -> events.size() == 2);
+        await().until(() -> events.size() == 2);
         b.local.create(vm("third"));
-        await(() -> events.size() == 3);
+        await().until(() -> events.size() == 3);
 
         b.disconnect();
         b.local.remove("first", false);
         b.line = Line.UP;
-        await(() -> events.size() == 4);
+        await().until(() -> events.size() == 4);
         new TestMember("c").join(30).local.create(vm("fifth"));
         watch.get();
 

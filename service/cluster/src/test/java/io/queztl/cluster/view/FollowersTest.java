@@ -2,6 +2,7 @@ package io.queztl.cluster.view;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.Node;
 import io.queztl.api.StreamRequest;
@@ -128,7 +129,7 @@ class FollowersTest extends ViewFixture {
         for (TestMember target : List.of(b, a, c, b)) {
             handOver(target);
             for (Follower log : logs) {
-                await(() -> log.ended().isDone() || log.out().size() >= written.length());
+                await().until(() -> log.ended().isDone() || log.out().size() >= written.length());
             }
             commit();
         }
@@ -174,7 +175,7 @@ class FollowersTest extends ViewFixture {
     @Test
     void ownersDaemonRestarts_followersReconnect() throws Exception {
         Follower log = follow(b.command(), new StreamRequest.Logs(null, true));
-        await(() -> log.out().size() > 0);
+        await().until(() -> log.out().size() > 0);
 
         a.disconnect();
         print("unheard");

@@ -2,6 +2,7 @@ package io.queztl.cluster.view;
 
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmUpdate;
@@ -19,6 +20,7 @@ import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
 import java.nio.file.Files;
+import java.time.Duration;
 import java.util.concurrent.Future;
 import org.junit.jupiter.api.Test;
 
@@ -152,10 +154,12 @@ class RecordKeeperTest extends ViewFixture {
                     }
                     return true;
                 });
-        while (!work.isDone()) {
-            a.reconcile();
-            Thread.sleep(1);
-        }
+        await("the creates and renames")
+                .pollInterval(Duration.ofMillis(1))
+                .until(() -> {
+                    a.reconcile();
+                    return work.isDone();
+                });
         work.get();
 
         assertThat(records()).hasSize(10).allMatch(record -> record.matches("y[0-9]@a"));

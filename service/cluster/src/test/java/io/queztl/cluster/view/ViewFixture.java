@@ -3,6 +3,7 @@ package io.queztl.cluster.view;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.Node;
 import io.queztl.api.VmDefinition;
@@ -165,9 +166,7 @@ abstract class ViewFixture {
         }
 
         private RpcConnection accept() throws IOException, InterruptedException {
-            while (line == Line.HANGING) {
-                Thread.sleep(50);
-            }
+            await("the end of the hang").forever().until(() -> line != Line.HANGING);
             if (line == Line.REFUSING) {
                 throw new IOException("connection refused");
             }
@@ -240,11 +239,5 @@ abstract class ViewFixture {
         FutureTask<T> task = new FutureTask<>(work);
         Thread.ofPlatform().daemon().start(task);
         return task;
-    }
-
-    static void await(Callable<Boolean> condition) throws Exception {
-        while (!condition.call()) {
-            Thread.sleep(10);
-        }
     }
 }

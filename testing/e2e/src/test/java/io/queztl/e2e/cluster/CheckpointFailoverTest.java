@@ -3,10 +3,12 @@ package io.queztl.e2e.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.testkit.LongTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Guests check their own files after their VMs have been restored from checkpoints. */
 @LongTest
+@Tag("leases")
 class CheckpointFailoverTest {
     private static final int MEBIBYTES = Integer.getInteger("queztl.test.mebibytes", 128);
 
@@ -39,8 +41,8 @@ class CheckpointFailoverTest {
     void vmWithAVolume_andVmThatWasRolledBack_keepTheirFiles() throws Exception {
         try (FailingCluster cluster = new FailingCluster()) {
             cluster.on(1).done("volume", "create", "--disk", "--size", "1G", "data");
-            cluster.run("db", 1, "-v", "data:/data");
-            cluster.run("back", 1);
+            cluster.run("db", 1, "--ha", "-v", "data:/data");
+            cluster.run("back", 1, "--ha");
             write(cluster, "db", "/first");
             write(cluster, "db", "/data/second");
             writeMuch(cluster);

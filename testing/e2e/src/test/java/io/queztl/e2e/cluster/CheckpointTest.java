@@ -2,6 +2,7 @@ package io.queztl.e2e.cluster;
 
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.CheckpointInfo;
 import io.queztl.api.Node;
@@ -17,7 +18,6 @@ import io.queztl.images.disk.DiskUnits;
 import io.queztl.images.disk.Images;
 import io.queztl.images.disk.MigratableImage;
 import io.queztl.images.disk.UnlockedImage;
-import io.queztl.node.Nodes;
 import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.CheckpointCopy;
 import io.queztl.store.checkpoint.CheckpointStatus;
@@ -37,7 +37,6 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -53,12 +52,7 @@ class CheckpointTest extends ClusterFixture {
 
     @BeforeEach
     void shortenTheInterval() throws Exception {
-        Nodes.of(cluster().home(1)).cluster().configure("checkpoint-interval", "1");
-    }
-
-    @AfterEach
-    void restoreTheInterval() throws Exception {
-        node(1).done("cluster", "config", "--unset", "checkpoint-interval");
+        api(1).cluster().configure("checkpoint-interval", "1");
     }
 
     private void run(String... options) throws Exception {
@@ -84,8 +78,7 @@ class CheckpointTest extends ClusterFixture {
 
     private void shell(String line) throws Exception {
         Operation.Exec script = Operation.Exec.script(line + "; busybox sync");
-        assertThat(Nodes.of(cluster().home(owner)).exec(VM, script, null, System.out, System.out))
-                .isZero();
+        assertThat(api(owner).exec(VM, script, null, System.out, System.out)).isZero();
     }
 
     private void write(int unit) throws Exception {
@@ -105,14 +98,11 @@ class CheckpointTest extends ClusterFixture {
     /** Waits for a checkpoint of now on both other nodes, and compares it with some files. */
     private void assertHeld(Map<String, Path> parts) throws Exception {
         Instant now = Instant.now();
-        cluster()
-                .await(
-                        "a checkpoint on two nodes",
-                        () ->
-                                CheckpointStatus.info(stored()) instanceof CheckpointInfo info
-                                        && info.nodes().size() == 2
-                                        && Instant.parse(requireNonNull(info.taken()))
-                                                .isAfter(now));
+        await("a checkpoint on two nodes")
+                .until(() ->
+                        CheckpointStatus.info(stored()) instanceof CheckpointInfo info
+                                && info.nodes().size() == 2
+                                && Instant.parse(requireNonNull(info.taken())).isAfter(now));
         for (int node = 1; node <= 3; node++) {
             if (node != owner) {
                 assertHeld(copy(node, stored().id()), parts);
@@ -190,7 +180,7 @@ class CheckpointTest extends ClusterFixture {
 
         shell(
                 "(while :; do busybox dd if=/dev/urandom of=/busy bs=64k count=8 conv=fsync; done) >/dev/null 2>&1 & :");
-        node(1).done("migrate", VM, "node2");
+        cluster().migrate(VM, 2);
         owner = 2;
         write(6);
         assertHeld(own("attached/disk0.raw"));
@@ -207,10 +197,8 @@ class CheckpointTest extends ClusterFixture {
 
         String id = stored().id();
         node(1).done("rm", VM);
-        cluster()
-                .await(
-                        "the deletion of the copies",
-                        () -> Stream.of(1, 2, 3).noneMatch(node -> Files.exists(copy(node, id))));
+        await("the deletion of the copies")
+                .until(() -> Stream.of(1, 2, 3).noneMatch(node -> Files.exists(copy(node, id))));
     }
 
     @Test
@@ -221,7 +209,7 @@ class CheckpointTest extends ClusterFixture {
         node.refused(USAGE, "leave out --rm and --local", "run", "-d", "--ha", "--local");
         node.refused(USAGE, "expected 'on', 'off' or 'unfenced'", "run", "-d", "--ha=maybe");
         node.refused(USAGE, "the folder " + files, "run", "-d", "--ha", "-v", files + ":/m");
-        Node api = Nodes.of(cluster().home(1));
+        Node api = api(1);
         api.volumes().create("plain", Map.of());
         node.refused(USAGE, "the folder volume 'plain'", "run", "-d", "--ha", "-v", "plain:/m");
         node.refused(USAGE, "--ha=unfenced", "run", "-d", "--ha", "--disk", "nbd://127.0.0.1:1/x");
@@ -260,21 +248,20 @@ class CheckpointTest extends ClusterFixture {
         Path variables = files.resolve("vars.fd");
         run("--firmware", "ovmf", "--firmware-vars", variables.toString());
         byte[] first = Files.readAllBytes(variables);
-        cluster()
-                .await(
-                        "a write of the firmware",
-                        () -> !Arrays.equals(first, Files.readAllBytes(variables)));
+        await("a write of the firmware")
+                .until(() -> !Arrays.equals(first, Files.readAllBytes(variables)));
         node(1).done("pause", VM);
         assertHeld(Map.of("attached/variables", variables));
 
-        Api api = Api.ofWebConsole(node(2).done("web").strip());
+        String url = node(2).done("web").strip();
+        Api api = Api.ofWebConsole(url);
         assertThat(api.done("GET", "/v1/vms/" + VM).at("/checkpoint/nodes").toString())
                 .isEqualTo("[\"node2\",\"node3\"]");
         assertThat(api.ask("GET", "/metrics", null, Map.of()).body())
                 .containsPattern("queztl_vm_checkpoint_age_seconds\\{.*vm=\"kept\"} \\d")
                 .containsPattern("queztl_vm_checkpoint_copies\\{.*vm=\"kept\"} 2");
         try (Browser browser = Browser.start(files)) {
-            browser.open(node(2).done("web").strip());
+            browser.open(url);
             browser.await("document.body.textContent.includes('kept')");
             browser.value("location.hash = '#/vm/kept'");
             browser.await("document.body.textContent.includes(' old, on node2 and node3.')");

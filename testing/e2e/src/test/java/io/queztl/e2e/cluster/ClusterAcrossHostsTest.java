@@ -1,6 +1,7 @@
 package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
@@ -9,7 +10,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
 /** A cluster's life on three {@link SeparateHosts}, with each command given on each of them. */
@@ -152,20 +152,13 @@ class ClusterAcrossHostsTest {
         List<ProcessHandle> old = hosts.daemons(host);
         assertThat(old).hasSize(1);
         old.getFirst().destroy();
-        long end = System.nanoTime() + TimeUnit.MINUTES.toNanos(5);
-        while (hosts.daemons(host).contains(old.getFirst())) {
-            assertThat(end - System.nanoTime()).as("the daemon's exit").isPositive();
-            Thread.sleep(100);
-        }
+        await("the daemon's exit").until(() -> !hosts.daemons(host).contains(old.getFirst()));
         hosts.on(next(host)).done("cluster", "token");
         assertThat(hosts.on(host).done("cluster", "status")).doesNotContain("unreachable");
         hosts.on(host).done("cluster", "token");
     }
 
     private static void awaitExit(OwnFolders node, int status, String... command) throws Exception {
-        long end = System.nanoTime() + TimeUnit.MINUTES.toNanos(5);
-        while (node.run(command).status() != status) {
-            assertThat(end - System.nanoTime()).as("exit status %d", status).isPositive();
-        }
+        await("exit status " + status).until(() -> node.run(command).status() == status);
     }
 }

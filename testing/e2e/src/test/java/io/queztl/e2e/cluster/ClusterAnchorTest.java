@@ -1,6 +1,7 @@
 package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.migration.AnchorTest;
 import io.queztl.e2e.support.EchoStream;
@@ -52,7 +53,7 @@ class ClusterAnchorTest extends ClusterFixture {
                         .containsExactly("echo");
 
                 node(1).done("stop", "--force", "echo");
-                cluster().await("the anchor's end", () -> anchors.list().isEmpty());
+                await("the anchor's end").until(() -> anchors.list().isEmpty());
             }
         }
     }

@@ -2,6 +2,7 @@ package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.Node;
 import io.queztl.api.StopOptions;
@@ -15,7 +16,6 @@ import io.queztl.api.resource.NetworkRequest;
 import io.queztl.base.Secret;
 import io.queztl.e2e.support.Tool;
 import io.queztl.limits.Ports;
-import io.queztl.node.Nodes;
 import io.queztl.testkit.Prerequisites;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -35,14 +35,10 @@ import org.junit.jupiter.api.io.TempDir;
 class ClusterBackupTest extends ClusterFixture {
     @TempDir Path folder = Path.of("");
 
-    private Node member(int number) {
-        return Nodes.of(cluster().home(number));
-    }
-
     @Test
     void schedule_followsItsVm_whichIsRestoredOnAnotherNode() throws Exception {
         BackupPlace place = new BackupPlace(folder.toString(), Map.of());
-        BackupService backups = member(3).backups();
+        BackupService backups = api(3).backups();
         node(1).done(
                         "run",
                         "-d",
@@ -57,7 +53,7 @@ class ClusterBackupTest extends ClusterFixture {
                         CountingVm.storeImage(cluster().home(1)),
                         "sleep",
                         "9999");
-        member(1).stop("db", StopOptions.FORCE);
+        api(1).stop("db", StopOptions.FORCE);
         node(3).done(
                         "backup",
                         "schedule",
@@ -68,24 +64,22 @@ class ClusterBackupTest extends ClusterFixture {
                         "1s",
                         "--keep-last",
                         "1");
-        cluster().await("a backup", () -> backups.schedules(true).getFirst().succeeded() != null);
-        node(1).done("migrate", "db", "node2");
+        await("a backup").until(() -> backups.schedules(true).getFirst().succeeded() != null);
+        cluster().migrate("db", 2);
         Instant moved = Instant.now();
-        cluster()
-                .await(
-                        "a backup on the new node",
-                        () ->
-                                member(2).backups().schedules(false).getFirst().succeeded()
-                                                instanceof Instant last
-                                        && last.isAfter(moved));
-        cluster().await("the retention", () -> backups.list(place).size() == 1);
+        await("a backup on the new node")
+                .until(() ->
+                        api(2).backups().schedules(false).getFirst().succeeded()
+                                        instanceof Instant last
+                                && last.isAfter(moved));
+        await("the retention").until(() -> backups.list(place).size() == 1);
         backups.removeSchedules(VmSelection.of("db"), null, _ -> {});
         assertThat(backups.schedules(true)).isEmpty();
 
         BackupInfo backup = backups.create("db", place, false, _ -> {});
         assertThat(backup.addedBytes()).isLessThan(1 << 20);
         backups.restore(backup.name(), place, "copy", _ -> {});
-        assertThat(member(1).get("copy").node()).isEqualTo("node3");
+        assertThat(api(1).get("copy").node()).isEqualTo("node3");
 
         node(1).done("rename", "db", "old");
         try (Stream<Path> files = Files.list(folder)) {
@@ -114,25 +108,22 @@ class ClusterBackupTest extends ClusterFixture {
         ScheduleRequest request = new ScheduleRequest(null, configuration, place, 3600, null, null);
         List<Callable<String>> commands = new ArrayList<>();
         for (int number : List.of(1, 2, 3)) {
-            commands.add(() -> member(number).backups().setSchedule(request, _ -> {}));
+            commands.add(() -> api(number).backups().setSchedule(request, _ -> {}));
         }
-        BackupService backups = member(2).backups();
+        BackupService backups = api(2).backups();
         try (ExecutorService threads = Executors.newCachedThreadPool()) {
             for (Future<String> name : threads.invokeAll(commands)) {
                 assertThat(name.get()).startsWith("cluster-");
             }
             assertThat(repository.resolve("keys").toFile().list()).hasSize(1);
-            cluster()
-                    .await(
-                            "a backup",
-                            () -> backups.schedules(true).getFirst().succeeded() != null);
+            await("a backup").until(() -> backups.schedules(true).getFirst().succeeded() != null);
             assertThat(backups.schedules(true))
                     .extracting(ScheduleInfo::vm)
                     .containsExactly("(cluster)");
         } finally {
             backups.removeSchedules(configuration, null, _ -> {});
         }
-        assertThat(member(1).backups().schedules(true)).isEmpty();
+        assertThat(api(1).backups().schedules(true)).isEmpty();
 
         BackupPlace mount = new BackupPlace(folder.resolve("mount").toString(), Map.of());
         backups.createOfCluster(mount);
@@ -149,7 +140,7 @@ class ClusterBackupTest extends ClusterFixture {
 
     @Test
     void configuration_isRestored() throws Exception {
-        Node node = member(1);
+        Node node = api(1);
         node.cluster().configure("rebalance-moves", "7");
         node.cluster().label("node2", Map.of("rack", "b"), List.of());
         String subnet = node.networks().create(NetworkRequest.named("saved")).subnet();
@@ -166,20 +157,14 @@ class ClusterBackupTest extends ClusterFixture {
                         "-c",
                         WebLoad.SERVER);
         List<String> ports = node.groups().get("saved").ports();
-        try {
-            String backup =
-                    node(2).done("backup", "create", "--cluster", "--to", folder.toString())
-                            .strip();
-            forget(node);
-            node(1).done("backup", "restore", backup, "--from", folder.toString());
-            assertThat(node.cluster().setting("rebalance-moves").value()).isEqualTo("7");
-            assertThat(node.cluster().label("node2", Map.of(), List.of()))
-                    .containsEntry("rack", "b");
-            assertThat(node.networks().get("saved").subnet()).isEqualTo(subnet);
-            assertThat(node.groups().get("saved").ports()).isEqualTo(ports);
-        } finally {
-            forget(node);
-        }
+        String backup =
+                node(2).done("backup", "create", "--cluster", "--to", folder.toString()).strip();
+        forget(node);
+        node(1).done("backup", "restore", backup, "--from", folder.toString());
+        assertThat(node.cluster().setting("rebalance-moves").value()).isEqualTo("7");
+        assertThat(node.cluster().label("node2", Map.of(), List.of())).containsEntry("rack", "b");
+        assertThat(node.networks().get("saved").subnet()).isEqualTo(subnet);
+        assertThat(node.groups().get("saved").ports()).isEqualTo(ports);
     }
 
     private void forget(Node node) throws Exception {

@@ -3,14 +3,12 @@ package io.queztl.e2e.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.FileTrees;
 import io.queztl.e2e.support.Namespace;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
+import io.queztl.limits.Evidence;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -21,9 +19,8 @@ class ClusterBridgeTest {
     private static OwnFolders node(Namespace namespace) throws Exception {
         List<String> launcher = new ArrayList<>(List.of("env", "QUEZTL_CLUSTER_TIME_SCALE=5"));
         launcher.addAll(Queztl.command());
-        // Short, because the paths of sockets are limited.
-        return new OwnFolders(
-                Files.createTempDirectory(Path.of("/tmp"), "qb"), namespace.inside(launcher));
+
+        return new OwnFolders(Evidence.newFolder(), namespace.inside(launcher));
     }
 
     @Test
@@ -90,8 +87,7 @@ class ClusterBridgeTest {
                 assertThat(right.run("ip", "link")).contains("taken");
             } finally {
                 for (OwnFolders each : List.of(one, two)) {
-                    OwnFolders.endProcesses(each.folder());
-                    FileTrees.deleteQuietly(each.folder());
+                    TestCluster.endProcesses(each.folder());
                 }
             }
         }

@@ -7,13 +7,13 @@ import io.queztl.base.process.ProcessText;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
+import io.queztl.limits.Subnets;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ThreadLocalRandom;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -33,15 +33,12 @@ class ClusterCommandsTest {
 
     @AfterEach
     void endProcesses() {
-        for (Path folder : List.of(first, second, first, second)) {
-            // Twice, since a daemon and its link process start each other again.
-            OwnFolders.endProcesses(folder);
-        }
+        List.of(first, second).forEach(TestCluster::endProcesses);
     }
 
     @Test
     void initTokenJoinStatusLeave_work_andOnlyTheVoterLoadsRatis() throws Exception {
-        String subnet = "127.99.%d.".formatted(ThreadLocalRandom.current().nextInt(250));
+        String subnet = Subnets.reserve();
         OwnFolders a = node(first);
         OwnFolders b = node(second);
         b.refused(12, "this node is in no cluster", "cluster", "status");

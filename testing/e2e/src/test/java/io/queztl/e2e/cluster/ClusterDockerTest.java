@@ -1,6 +1,7 @@
 package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
 import io.queztl.base.files.RuntimeFolder;
@@ -81,7 +82,7 @@ class ClusterDockerTest extends ClusterFixture {
 
     private void awaitOutput(String file) throws Exception {
         int length = read(file).length();
-        cluster().await("more output in " + file, () -> read(file).length() > length);
+        await("more output in " + file).until(() -> read(file).length() > length);
     }
 
     private static void assertCounts(String output) {
@@ -104,7 +105,7 @@ class ClusterDockerTest extends ClusterFixture {
         Process exec = client(1, "exec", "-i", "counter", "cat").start();
         processes.add(exec);
         EchoClient echo = new EchoClient("exec", exec.getInputStream(), exec.getOutputStream());
-        cluster().await("the exec", () -> echo.lines() > 0);
+        await("the exec").until(() -> echo.lines() > 0);
 
         node(1).done("migrate", "counter", "node2");
         Process late = start(1, "late", "logs", "-f", "counter");
@@ -165,10 +166,8 @@ class ClusterDockerTest extends ClusterFixture {
 
         docker("exec", "-d", "web", "touch", "/stop");
         String state = "{{.RestartCount}} {{.State.Status}} {{.State.Health.Status}}";
-        cluster()
-                .await(
-                        "the restart",
-                        () -> docker("inspect", "-f", state, "web").equals("1 running healthy\n"));
+        await("the restart")
+                .until(() -> docker("inspect", "-f", state, "web").equals("1 running healthy\n"));
         docker("stop", "-t", "0", "web");
         assertThat(docker("ps", "-q")).isEmpty();
         docker("start", "web");
@@ -176,7 +175,7 @@ class ClusterDockerTest extends ClusterFixture {
         docker("kill", "web");
         assertThat(docker("container", "prune", "-f")).contains("Deleted Containers");
         assertThat(refused("inspect", "--type", "container", "web")).contains("No such container");
-        cluster().await("the events", () -> read("events").contains("destroy web\n"));
+        await("the events").until(() -> read("events").contains("destroy web\n"));
         assertThat(read("events")).contains("die web\n").doesNotContain("foreign");
     }
 }

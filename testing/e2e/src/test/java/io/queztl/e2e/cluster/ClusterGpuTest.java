@@ -1,6 +1,7 @@
 package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.devices.GpuTest;
 import io.queztl.testkit.LongTest;
@@ -47,7 +48,7 @@ class ClusterGpuTest extends ClusterFixture {
                         exec(
                                 ": >/stop; until busybox grep -q 'all right\\|failed' /out; do sleep 1; done; cat /out"))
                 .endsWith("all right\n");
-        cluster().await("the lenders end", () -> cluster().processes(2, LENDER).isEmpty());
+        await("the lenders end").until(() -> cluster().processes(2, LENDER).isEmpty());
 
         exec(
                 "rm /stop; : >/out; %s node1 >/out 2>&1 & until busybox grep -q 'right\\|failed' /out; do sleep 1; done"

@@ -2,6 +2,7 @@ package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.ClusterNode;
 import io.queztl.MiB;
@@ -75,7 +76,7 @@ class ClusterLibraryTest extends ClusterFixture {
             vm.stop();
             assertThat(end.get().exit()).isPresent();
         }
-        cluster().await("the removal", () -> node(2).done("ps", "-aq").isEmpty());
+        await("the removal").until(() -> node(2).done("ps", "-aq").isEmpty());
     }
 
     @Test

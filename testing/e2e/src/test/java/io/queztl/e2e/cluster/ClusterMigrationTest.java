@@ -1,6 +1,7 @@
 package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.base.json.Json;
 import io.queztl.e2e.support.Journey;
@@ -115,10 +116,7 @@ class ClusterMigrationTest extends ClusterFixture {
             node(1).refused(12, "node 'node2' is drained", "migrate", "--check", "plain", "node2");
             assertThat(node(1).done("cluster", "drain", "node2", "--shared", files.toString()))
                     .endsWith("node2 is drained\n");
-            cluster()
-                    .await(
-                            "an empty node",
-                            () -> VmStore.of(cluster().home(2)).folders().isEmpty());
+            await("an empty node").until(() -> VmStore.of(cluster().home(2)).folders().isEmpty());
             assertThat(RootDisk.persistentFile("disk", cluster().home(2))).doesNotExist();
         } finally {
             node(1).done("cluster", "drain", "--undo", "node2");

@@ -1,15 +1,15 @@
 package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.base.ErrorCode;
+import io.queztl.limits.Ports;
 import io.queztl.linux.PrivateFolder;
 import io.queztl.node.DaemonClient;
 import io.queztl.testkit.LongTest;
 import java.io.IOException;
 import java.io.InputStream;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -19,7 +19,6 @@ import java.util.Random;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /** Named networks and published ports that span a cluster. */
@@ -29,12 +28,6 @@ class ClusterNetworkTest extends ClusterFixture {
     private static final String ECHO = "nc -ll -p 7 -e cat";
     private static final String IDLE = "sleep 100000";
 
-    @AfterEach
-    void removeNetworks() throws Exception {
-        removeVms();
-        node(1).done("network", "prune");
-    }
-
     private static String[] run(String name, String script, String... more) {
         List<String> line =
                 new ArrayList<>(
@@ -43,12 +36,6 @@ class ClusterNetworkTest extends ClusterFixture {
                                 script));
         line.addAll(List.of(more));
         return line.toArray(String[]::new);
-    }
-
-    private static int freePort() throws IOException {
-        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            return socket.getLocalPort();
-        }
     }
 
     private static Socket connect(String host, int port) throws IOException {
@@ -65,29 +52,25 @@ class ClusterNetworkTest extends ClusterFixture {
     }
 
     private void awaitEcho(String host, int port) throws Exception {
-        cluster()
-                .await(
-                        "an echo at " + host + ":" + port,
-                        () -> {
-                            try (Socket socket = connect(host, port)) {
-                                return echoes(socket);
-                            } catch (IOException e) {
-                                return false;
-                            }
-                        });
+        await("an echo at " + host + ":" + port)
+                .until(() -> {
+                    try (Socket socket = connect(host, port)) {
+                        return echoes(socket);
+                    } catch (IOException e) {
+                        return false;
+                    }
+                });
     }
 
     private void awaitEchoByName(String vm, String name) throws Exception {
         String script = "(echo hello; sleep 0.5) | nc -w 5 %s 7".formatted(name);
-        cluster()
-                .await(
-                        "an echo of " + name,
-                        () -> node(1).run("exec", vm, "sh", "-c", script).out().equals("hello\n"));
+        await("an echo of " + name)
+                .until(() -> node(1).run("exec", vm, "sh", "-c", script).out().equals("hello\n"));
     }
 
     @Test
     void portOnOneNode_leadsToAVmOnAnother_whichFindsAThirdByName() throws Exception {
-        int port = freePort();
+        int port = Ports.reserve();
         node(3).done("network", "create", "lab");
         String relay = "nc -ll -p 7 -e nc www 7";
         node(1).done(run("web", ECHO, "--node", "node3", "--network", "lab,alias=www"));
@@ -98,8 +81,8 @@ class ClusterNetworkTest extends ClusterFixture {
     @Test
     @LongTest
     void vmsOnTwoNodes_findEachOtherByName_andPortsAnswerOnEveryNode() throws Exception {
-        int own = freePort();
-        int everywhere = freePort();
+        int own = Ports.reserve();
+        int everywhere = Ports.reserve();
         node(3).done("network", "create", "lab");
         node(1).done(
                         run(
@@ -138,7 +121,7 @@ class ClusterNetworkTest extends ClusterFixture {
     @Test
     @LongTest
     void streamsToAPortAndToAnotherVm_surviveMigrations() throws Exception {
-        int port = freePort();
+        int port = Ports.reserve();
         node(1).done("network", "create", "lab");
         node(1).done(run("web", ECHO, "--node", "node1", "--network", "lab", "-p", port + ":7"));
         awaitEcho("127.0.0.1", port);
@@ -158,7 +141,7 @@ class ClusterNetworkTest extends ClusterFixture {
                     assertThat(echoes(fresh)).isTrue();
                 }
                 long before = rounds.get();
-                cluster().await("the stream", () -> rounds.get() > before || stream.isDone());
+                await("the stream").until(() -> rounds.get() > before || stream.isDone());
             }
         } finally {
             done.set(true);
@@ -166,7 +149,7 @@ class ClusterNetworkTest extends ClusterFixture {
         System.out.printf(
                 "longest round trip: %d ms of %d%n", stream.get() / 1_000_000, rounds.get());
         long before = echoed().size();
-        cluster().await("more echoes", () -> echoed().size() > before + 1);
+        await("more echoes").until(() -> echoed().size() > before + 1);
         List<String> lines = echoed();
         for (int i = 0; i < lines.size() - 1; i++) {
             assertThat(lines.get(i)).isEqualTo(String.valueOf(i + 1));
@@ -203,7 +186,7 @@ class ClusterNetworkTest extends ClusterFixture {
     @Test
     @LongTest
     void localVm_joinsAndLeavesNetworks_andTakesItsAddressAndPortAlong() throws Exception {
-        int port = freePort();
+        int port = Ports.reserve();
         node(1).done("network", "create", "lab", "--internal", "--subnet", "10.78.0.0/24");
         node(1).done(run("web", ECHO, "--local", "--network", "lab", "-p", port + ":7"));
         node(1).done(run("client", IDLE, "--node", "node2", "--net", "user"));
@@ -237,7 +220,7 @@ class ClusterNetworkTest extends ClusterFixture {
     void killedLinkAndDaemon_startEachOtherAgain_andTheLinkEndsWhenItsNodeLeaves()
             throws Exception {
         try (TestCluster own = TestCluster.start(2)) {
-            int port = freePort();
+            int port = Ports.reserve();
             own.node(1).done("network", "create", "lab");
             own.node(1)
                     .done(
@@ -265,12 +248,12 @@ class ClusterNetworkTest extends ClusterFixture {
                 int number = node;
                 // Without a command, which would start the daemon itself.
                 Path socket = DaemonClient.rpcSocket(own.home(number));
-                own.await("a new daemon", () -> PrivateFolder.answers(socket));
+                await("a new daemon").until(() -> PrivateFolder.answers(socket));
             }
-            own.await("a quorum", () -> own.node(2).run("rm", "-f", "web").status() == 0);
+            await("a quorum").until(() -> own.node(2).run("rm", "-f", "web").status() == 0);
             // Refused until the new daemons have exchanged heartbeats and dropped the VM's record.
-            own.await("the leave", () -> own.node(2).run("cluster", "leave").status() == 0);
-            own.await("the link's exit", () -> own.processes(2, "LinkEntry").isEmpty());
+            await("the leave").until(() -> own.node(2).run("cluster", "leave").status() == 0);
+            await("the link's exit").until(() -> own.processes(2, "LinkEntry").isEmpty());
             assertThat(own.node(2).done("network", "inspect", "lab")).doesNotContain("scope");
         }
     }

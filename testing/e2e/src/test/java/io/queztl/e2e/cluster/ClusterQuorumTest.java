@@ -1,6 +1,7 @@
 package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.cluster.ClusterService;
 import io.queztl.api.cluster.ClusterStatus;
@@ -32,9 +33,8 @@ class ClusterQuorumTest {
     /** Waits until all nodes can vote, and returns the leader's number. */
     private static int leader(TestCluster cluster) throws Exception {
         ClusterStatus[] seen = new ClusterStatus[1];
-        cluster.await(
-                "a whole cluster",
-                () -> {
+        await("a whole cluster")
+                .until(() -> {
                     seen[0] = status(cluster, 1);
                     return seen[0].quorum()
                             && seen[0].nodes().stream()
@@ -54,9 +54,8 @@ class ClusterQuorumTest {
     /** Kills all processes of a node at once, as a power cut does. */
     private static void switchOff(TestCluster cluster, int node) throws Exception {
         signal("STOP", cluster.processes(node, "--module-path"));
-        cluster.await(
-                "the node's end",
-                () -> {
+        await("the node's end")
+                .until(() -> {
                     List<ProcessHandle> left = cluster.processes(node, "--module-path");
                     left.forEach(ProcessHandle::destroyForcibly);
                     return left.isEmpty();
@@ -87,7 +86,7 @@ class ClusterQuorumTest {
                 if (hangs) {
                     signal("CONT", daemon);
                 }
-                cluster.await("the old leader's return", () -> status(cluster, leader).quorum());
+                await("the old leader's return").until(() -> status(cluster, leader).quorum());
             }
         }
     }
@@ -104,9 +103,8 @@ class ClusterQuorumTest {
 
             switchOff(cluster, paused % 3 + 1);
 
-            cluster.await(
-                    "a quorum with the node that was paused",
-                    () -> status(cluster, paused).quorum());
+            await("a quorum with the node that was paused")
+                    .until(() -> status(cluster, paused).quorum());
             cluster.node(paused).done("cluster", "token");
             assertThat(cluster.processes(paused, "daemon")).isEqualTo(daemon);
         }
@@ -139,9 +137,8 @@ class ClusterQuorumTest {
 
             // One lost node returns as a member; the other learns that it was removed.
             cluster.node(1).run("cluster", "status");
-            cluster.await(
-                    "node1 to learn of its removal", () -> !MemberFile.exists(cluster.home(1)));
-            cluster.await("node2 to follow", () -> "node3".equals(status(cluster, 2).leader()));
+            await("node1 to learn of its removal").until(() -> !MemberFile.exists(cluster.home(1)));
+            await("node2 to follow").until(() -> "node3".equals(status(cluster, 2).leader()));
             assertThat(cluster.node(2).done("network", "ls", "-q")).contains("backend");
             assertThat(cluster.node(2).done("ps", "-a", "-q")).isEqualTo("kept\n");
             cluster.node(2)

@@ -1,6 +1,7 @@
 package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.resource.VolumeService;
 import io.queztl.api.spec.Restart;
@@ -35,13 +36,16 @@ class ClusterRestTest extends ClusterFixture {
         assertThat(created.at("/result/node").asString()).isEqualTo("node2");
         api.done("POST", "/v1/vms/far/exec", "{\"command\":[\"mkdir\",\"/before\"]}");
 
-        JsonNode task = api.done("POST", "/v1/vms/far/migrate", "{\"node\":\"node3\"}");
+        JsonNode begun = api.done("POST", "/v1/vms/far/migrate", "{\"node\":\"node3\"}");
         Set<String> phases = new HashSet<>();
-        while (task.path("state").asString().equals("running")) {
-            Thread.sleep(50);
-            task = api.done("GET", "/v1/tasks/" + task.path("id").asInt());
-            phases.addAll(task.findValuesAsString("phase"));
-        }
+        JsonNode task =
+                await("the migration")
+                        .until(
+                                () -> api.done("GET", "/v1/tasks/" + begun.path("id").asInt()),
+                                each -> {
+                                    phases.addAll(each.findValuesAsString("phase"));
+                                    return !each.path("state").asString().equals("running");
+                                });
         assertThat(task.at("/result/target").asString("")).as(task.toString()).isEqualTo("node3");
         api.checkSchema("MigrationResult", task.path("result"));
         assertThat(phases).isNotEmpty();

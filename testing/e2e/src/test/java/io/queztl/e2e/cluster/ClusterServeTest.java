@@ -1,6 +1,7 @@
 package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.ServedNodes;
@@ -41,9 +42,8 @@ class ClusterServeTest {
         assertThat(nodes.log("c")).contains("VM 'count' has migrated to node");
         nodes.start("c");
         int before = ServedNodes.count(nodes.on("a").done("logs", "count"));
-        nodes.await(
-                "the guest's output",
-                () -> ServedNodes.count(nodes.on("a").done("logs", "count")) > before);
+        await("the guest's output")
+                .until(() -> ServedNodes.count(nodes.on("a").done("logs", "count")) > before);
         nodes.awaitMembers("a", "a", "b", "c");
     }
 
@@ -59,8 +59,8 @@ class ClusterServeTest {
         nodes.stop("b", "c");
         nodes.start("a");
         nodes.startWith("d", ServedNodes.SECRET + " is not this one");
-        nodes.await("a to wait", () -> nodes.log("a").contains("the peer b:7450 does not answer"));
-        nodes.await("d's refusal", () -> nodes.log("d").contains("it has another secret"));
+        await("a to wait").until(() -> nodes.log("a").contains("the peer b:7450 does not answer"));
+        await("d's refusal").until(() -> nodes.log("d").contains("it has another secret"));
         assertThat(nodes.probe("a", "/livez")).isTrue();
         assertThat(nodes.probe("a", "/readyz")).isFalse();
         nodes.stop("d");
@@ -81,15 +81,14 @@ class ClusterServeTest {
         nodes.awaitMembers("a", "a", "b", "c");
 
         nodes.stop("b", "c");
-        nodes.await("a quorum on a", () -> nodes.status("a").quorum());
+        await("a quorum on a").until(() -> nodes.status("a").quorum());
 
         nodes.process("a")
                 .children()
                 .filter(child -> child.info().commandLine().orElse("").endsWith(" daemon"))
                 .forEach(ProcessHandle::destroyForcibly);
-        nodes.await(
-                "a new daemon",
-                () -> nodes.log("a").split("listening on the socket", -1).length > 2);
+        await("a new daemon")
+                .until(() -> nodes.log("a").split("listening on the socket", -1).length > 2);
         nodes.stop("a");
         assertThat(nodes.log("a")).contains("shutting down VM 'count'");
         nodes.start("a");

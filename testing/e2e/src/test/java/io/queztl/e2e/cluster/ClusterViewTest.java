@@ -2,11 +2,11 @@ package io.queztl.e2e.cluster;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.Node;
 import io.queztl.api.VmInfo;
 import io.queztl.api.control.Operation;
-import io.queztl.node.Nodes;
 import io.queztl.testkit.LongTest;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -33,7 +33,7 @@ class ClusterViewTest extends ClusterFixture {
 
     @Test
     void vmOnAnotherNode_isRunListedEnteredAndStopped() throws Exception {
-        run(1, "web", "node2", "trap 'exit 7' TERM; echo up; while :; do sleep 1; done");
+        run(1, "web", "node2", "trap 'exit 7' TERM; echo up; sleep 9999 & wait");
 
         assertThat(node(3).done("ps"))
                 .containsPattern("NAME +NODE +PID.*\nweb +node2 +[0-9]+ ")
@@ -97,7 +97,7 @@ class ClusterViewTest extends ClusterFixture {
         List<Future<Integer>> callers = new ArrayList<>();
         try (ExecutorService threads = Executors.newCachedThreadPool()) {
             for (int number = 1; number <= 3; number++) {
-                Node node = Nodes.of(cluster().home(number));
+                Node node = api(number);
                 callers.add(threads.submit(() -> callUntil(over, node)));
             }
             try {
@@ -143,7 +143,7 @@ class ClusterViewTest extends ClusterFixture {
         }
         try {
             for (Follower follower : followers.subList(0, 4)) {
-                cluster().await("the first output", () -> Files.size(follower.out()) > 0);
+                await("the first output").until(() -> Files.size(follower.out()) > 0);
             }
             for (String target : List.of("node2", "node3", "node1", "node2")) {
                 node(3).done("migrate", "count", target);

@@ -1,6 +1,7 @@
 package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.control.ExecClient;
 import io.queztl.api.control.Operation;
@@ -26,8 +27,6 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 
 /**
@@ -77,39 +76,29 @@ public record CountingVm(TestCluster cluster, String name) {
 
     /** Stores an image with busybox as its shell, and returns its name. */
     public static String storeImage(Home home) throws IOException {
+        return storeImage(home, IMAGE);
+    }
+
+    /** Stores one whose digest depends on its name. */
+    static String storeImage(Home home, String name) throws IOException {
         CacheFolder cache = CacheFolder.of(home);
         byte[] layer =
                 ExampleImages.layer(
                         Files.readAllBytes(StockGuest.obtain(cache, _ -> {}).busybox()));
         String config =
                 """
-                {"os":"linux","architecture":"amd64","config":{"Env":["PATH=/bin"]},
+                {"os":"linux","architecture":"amd64","config":{"Env":["PATH=/bin","IMAGE=%s"]},
                 "rootfs":{"type":"layers","diff_ids":["%s"]}}
                 """
-                        .formatted(Digest.of(layer));
+                        .formatted(name, Digest.of(layer));
         Path file = Files.write(DataFolder.of(home).resolve("layer.tar"), layer);
         new ImageStore(cache, home, _ -> {})
                 .make(
                         config.getBytes(StandardCharsets.UTF_8),
                         List.of(file),
-                        ImageReference.parse(IMAGE));
+                        ImageReference.parse(name));
         Files.delete(file);
-        return IMAGE;
-    }
-
-    /**
-     * Waits for a condition, for a minute unless {@code queztl.test.patience} gives other seconds.
-     */
-    public void await(String what, Callable<Boolean> condition) throws Exception {
-        long end =
-                System.nanoTime()
-                        + TimeUnit.SECONDS.toNanos(Integer.getInteger("queztl.test.patience", 60));
-        while (!condition.call()) {
-            if (System.nanoTime() - end > 0) {
-                throw new AssertionError("timed out waiting for " + what + "\n" + cluster.logs());
-            }
-            Thread.sleep(50);
-        }
+        return name;
     }
 
     /** Returns the node that has the VM. Calls for its own VMs need no other process. */
@@ -160,9 +149,8 @@ public record CountingVm(TestCluster cluster, String name) {
 
     /** Waits until one node has the VM and its volume, and no other node a trace of them. */
     public int awaitOneCopy() throws Exception {
-        await(
-                "one copy of " + name,
-                () ->
+        await("one copy of " + name)
+                .until(() ->
                         copies().size() == 1
                                 && copies().values().stream().allMatch(StoredVm::isHere));
         int owner = copies().keySet().iterator().next();
@@ -190,9 +178,8 @@ public record CountingVm(TestCluster cluster, String name) {
     /** Waits until the guest has printed further numbers. */
     public void awaitProgress() throws Exception {
         int before = printed().size();
-        await(
-                "output of " + name,
-                () -> {
+        await("output of " + name)
+                .until(() -> {
                     assertThat(stored().running()).as("%s is running", name).isTrue();
                     return printed().size() > before + 1;
                 });

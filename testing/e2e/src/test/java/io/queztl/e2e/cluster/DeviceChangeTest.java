@@ -2,6 +2,7 @@ package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.DeviceSet;
 import io.queztl.api.ForkOptions;
@@ -15,7 +16,6 @@ import io.queztl.api.spec.Digest;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.DataFolder;
 import io.queztl.limits.Ports;
-import io.queztl.node.Nodes;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -68,7 +68,7 @@ class DeviceChangeTest extends ClusterFixture {
     @TempDir Path folder = Path.of("");
 
     private Node first() {
-        return Nodes.of(cluster().home(1));
+        return api(1);
     }
 
     private String shell(String vm, String script) throws IOException {
@@ -119,7 +119,7 @@ class DeviceChangeTest extends ClusterFixture {
                                 .toArray(String[]::new));
     }
 
-    private static boolean echoes(int port) {
+    static boolean echoes(int port) {
         try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), port)) {
             socket.setSoTimeout(5000);
             socket.getOutputStream().write(7);
@@ -148,12 +148,12 @@ class DeviceChangeTest extends ClusterFixture {
                                         port + ":7"))
                 .isEqualTo("127.0.0.1:" + port + "->7/tcp\n");
         shell("vm", "echo 0 >/dev/shm/count; (" + WRITER + ") >/dev/null 2>&1 & written 8");
-        cluster().await("the new port", () -> echoes(port));
+        await("the new port").until(() -> echoes(port));
         // The target must leave this slot empty.
         remove("vm", NONE.withDisks("gap.raw"));
 
-        node(1).done("migrate", "vm", "node2");
-        cluster().await("the port after the migration", () -> echoes(port));
+        cluster().migrate("vm", 2);
+        await("the port after the migration").until(() -> echoes(port));
         List<String> sums =
                 shell(
                                 "vm",
@@ -208,7 +208,7 @@ class DeviceChangeTest extends ClusterFixture {
                         .withVolumes("changed:/new")
                         .withNetworks("changed")
                         .withPorts(port + ":7"));
-        cluster().await("the new interface", () -> echoes(port));
+        await("the new interface").until(() -> echoes(port));
         shell(
                 "vm",
                 "mke2fs $(disk b.raw) && mkdir /b && mount $(disk b.raw) /b && echo disk >/b/file");
@@ -244,7 +244,7 @@ class DeviceChangeTest extends ClusterFixture {
                                 "back",
                                 "mount $(disk b.raw) /b; cat /new/file /b/file; head -qc 5 $(disk c.raw) $(disk d.raw) /host/a.raw"))
                 .isEqualTo("volume\ndisk\nC.rawd.rawa.raw");
-        cluster().await("the port of the stopped VM", () -> echoes(port));
+        await("the port of the stopped VM").until(() -> echoes(port));
     }
 
     @Test
@@ -279,7 +279,7 @@ class DeviceChangeTest extends ClusterFixture {
         assertChanged("vm", port);
         assertThat(echoes(oldPort)).isFalse();
 
-        node(1).done("migrate", "vm", "node2");
+        cluster().migrate("vm", 2);
         assertChanged("vm", port);
 
         node(2).done("snapshot", "vm", "changed");
@@ -305,24 +305,21 @@ class DeviceChangeTest extends ClusterFixture {
 
     private void reboot(String vm) throws Exception {
         shell(vm, ": >/dev/shm/before; sync; (sleep 1; reboot -f) >/dev/null 2>&1 &");
-        cluster()
-                .await(
-                        "the reboot",
-                        () -> {
-                            try {
-                                OutputStream nothing = OutputStream.nullOutputStream();
-                                return first().exec(
-                                                        vm,
-                                                        Operation.Exec.script(
-                                                                "[ ! -e /dev/shm/before ]"),
-                                                        null,
-                                                        nothing,
-                                                        nothing)
-                                        == 0;
-                            } catch (IOException | CommandException e) {
-                                return false;
-                            }
-                        });
+        await("the reboot")
+                .until(() -> {
+                    try {
+                        OutputStream nothing = OutputStream.nullOutputStream();
+                        return first().exec(
+                                                vm,
+                                                Operation.Exec.script("[ ! -e /dev/shm/before ]"),
+                                                null,
+                                                nothing,
+                                                nothing)
+                                == 0;
+                    } catch (IOException | CommandException e) {
+                        return false;
+                    }
+                });
     }
 
     private void assertChanged(String vm, int port) throws Exception {
@@ -336,7 +333,7 @@ class DeviceChangeTest extends ClusterFixture {
                                         """)
                                 .lines())
                 .containsExactly("volume", "0", "3", "8388608", "eth0", "lo");
-        cluster().await("the published port", () -> echoes(port));
+        await("the published port").until(() -> echoes(port));
     }
 
     private void assertSize(String vm, int cpus, long mebibytes, String quota) throws Exception {

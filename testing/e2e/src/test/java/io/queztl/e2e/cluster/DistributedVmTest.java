@@ -1,6 +1,7 @@
 package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.testkit.LongTest;
@@ -43,16 +44,14 @@ class DistributedVmTest extends ClusterFixture {
 
     private void killNode(String vm) throws Exception {
         otherNodes().getFirst().destroyForcibly();
-        cluster()
-                .await(
-                        "the end on all nodes",
-                        () -> otherNodes().isEmpty() && !node(1).done("ps", "-q").contains(vm));
+        await("the end on all nodes")
+                .until(() -> otherNodes().isEmpty() && !node(1).done("ps", "-q").contains(vm));
     }
 
     @Test
     void twoNodesOfTwoVcpus_runOneLinux_untilOneIsKilled() throws Exception {
         node(1).done("run", "-d", "--name", "big", "--nodes", "2", "-c", "4", "-m", "256M");
-        cluster().await("the boot", () -> node(1).run("exec", "big", "true").status() == 0);
+        await("the boot").until(() -> node(1).run("exec", "big", "true").status() == 0);
         assertThat(
                         sh(
                                 "big",
@@ -130,7 +129,7 @@ class DistributedVmTest extends ClusterFixture {
                                                 + TROUBLE))
                         .isEqualTo(sum);
                 node(1).done("rm", "-f", "again");
-                cluster().await("the end on all nodes", () -> otherNodes().isEmpty());
+                await("the end on all nodes").until(() -> otherNodes().isEmpty());
             }
         } finally {
             node(1).done("snapshot", "rm", "spread");
@@ -201,16 +200,13 @@ class DistributedVmTest extends ClusterFixture {
     void drainOfAnyOfItsNodes_namesTheVm() throws Exception {
         node(1).done("run", "-d", "--name", "big", "--nodes", "3");
         try {
-            cluster()
-                    .await(
-                            "one vCPU on each node",
-                            () ->
-                                    node(1).done("cluster", "status")
-                                                    .lines()
-                                                    .filter(line ->
-                                                            line.matches("node.* 1/\\d+ .*"))
-                                                    .count()
-                                            == 3);
+            await("one vCPU on each node")
+                    .until(() ->
+                            node(1).done("cluster", "status")
+                                            .lines()
+                                            .filter(line -> line.matches("node.* 1/\\d+ .*"))
+                                            .count()
+                                    == 3);
             for (String node : List.of("node1", "node2", "node3")) {
                 try {
                     node(1).refused(12, "big stays on " + node, "cluster", "drain", node);
@@ -221,7 +217,7 @@ class DistributedVmTest extends ClusterFixture {
         } finally {
             node(1).done("rm", "-f", "big");
         }
-        cluster().await("the end on all nodes", () -> otherNodes().isEmpty());
+        await("the end on all nodes").until(() -> otherNodes().isEmpty());
         node(1).done("cluster", "drain", "node2");
         node(1).done("cluster", "drain", "--undo", "node2");
     }

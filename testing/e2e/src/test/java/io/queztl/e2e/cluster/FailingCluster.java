@@ -1,6 +1,7 @@
 package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.CheckpointInfo;
 import io.queztl.api.Node;
@@ -11,7 +12,6 @@ import io.queztl.api.control.Operation;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Tool;
 import io.queztl.node.LocalNode;
-import io.queztl.node.Nodes;
 import io.queztl.store.vm.AsideStore;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
@@ -38,14 +38,7 @@ final class FailingCluster implements AutoCloseable {
 
     /** Leases have their real length, unless the environment stretches them. */
     FailingCluster() throws Exception {
-        this(Map.of());
-    }
-
-    /** The nodes' processes have further variables. */
-    FailingCluster(Map<String, String> more) throws Exception {
-        Map<String, String> variables = new HashMap<>(more);
-        variables.put("QUEZTL_CLUSTER_TIME_SCALE", timeScale());
-        nodes = TestCluster.start(3, variables);
+        nodes = TestCluster.start(3, Map.of("QUEZTL_CLUSTER_TIME_SCALE", timeScale()));
         image = CountingVm.storeImage(nodes.home(1));
         api(1).cluster().configure("checkpoint-interval", "1");
     }
@@ -77,12 +70,8 @@ final class FailingCluster implements AutoCloseable {
         return nodes.node(node);
     }
 
-    /**
-     * Calls a node without starting a command. Its daemon must be running, and VMs must not be
-     * started this way, or {@link #freeze} would not find their processes.
-     */
     Node api(int node) {
-        return Nodes.of(nodes.home(node));
+        return nodes.api(node);
     }
 
     /** Starts, from node 1, a VM that echoes on port 7. */
@@ -99,8 +88,7 @@ final class FailingCluster implements AutoCloseable {
                                 "--node",
                                 "node" + node));
         line.addAll(List.of(options));
-        line.addAll(
-                List.of("--ha", image, "busybox", "nc", "-ll", "-p", "7", "-e", "busybox", "cat"));
+        line.addAll(List.of(image, "busybox", "nc", "-ll", "-p", "7", "-e", "busybox", "cat"));
         on(1).done(line.toArray(String[]::new));
     }
 
@@ -133,9 +121,8 @@ final class FailingCluster implements AutoCloseable {
     /** Waits until two other nodes have all that a VM has written so far. */
     void awaitCheckpoint(int node, String name) throws Exception {
         Instant now = Instant.now();
-        nodes.await(
-                "a checkpoint of " + name,
-                () ->
+        await("a checkpoint of " + name)
+                .until(() ->
                         info(node, name).checkpoint() instanceof CheckpointInfo last
                                 && last.nodes().size() == 2
                                 && Instant.parse(last.taken()).isAfter(now));
@@ -144,7 +131,7 @@ final class FailingCluster implements AutoCloseable {
     /** Waits until a VM has started on one of some nodes, and returns that. */
     int awaitRunning(String name, int... among) throws Exception {
         IntPredicate runs = node -> stored(node, name) instanceof StoredVm vm && hasStarted(vm);
-        nodes.await("the start of " + name, () -> IntStream.of(among).anyMatch(runs));
+        await("the start of " + name).until(() -> IntStream.of(among).anyMatch(runs));
         return IntStream.of(among).filter(runs).findFirst().orElseThrow();
     }
 
@@ -168,9 +155,8 @@ final class FailingCluster implements AutoCloseable {
 
     /** Waits until a node has set a VM aside. */
     void awaitAside(int node, String name) throws Exception {
-        nodes.await(
-                "the old copy of " + name,
-                () ->
+        await("the old copy of " + name)
+                .until(() ->
                         stored(node, name) == null
                                 && AsideStore.of(nodes.home(node)).list().stream()
                                         .anyMatch(copy ->
@@ -190,9 +176,8 @@ final class FailingCluster implements AutoCloseable {
         }
         for (int node = 1; node <= 3; node++) {
             Node api = api(node);
-            nodes.await(
-                    "node %d to reach the others".formatted(node),
-                    () ->
+            await("node %d to reach the others".formatted(node))
+                    .until(() ->
                             api.cluster().status() instanceof ClusterStatus status
                                     && status.quorum()
                                     && status.nodes().stream().allMatch(NodeInfo::reachable));
@@ -201,7 +186,7 @@ final class FailingCluster implements AutoCloseable {
 
     @Override
     public void close() {
-        frozen.values().forEach(all -> all.forEach(ProcessHandle::destroyForcibly));
+
         nodes.close();
     }
 }

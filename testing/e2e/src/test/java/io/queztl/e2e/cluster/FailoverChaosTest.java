@@ -1,6 +1,7 @@
 package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.support.Tool;
 import io.queztl.images.disk.Ceph;
@@ -12,11 +13,11 @@ import io.queztl.store.vm.AsideStore;
 import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
-import io.queztl.testkit.LongTest;
+import io.queztl.testkit.Soak;
 import io.queztl.testkit.TestCeph;
+import io.queztl.testkit.random.Seeds;
 import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -35,7 +36,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -44,12 +46,12 @@ import tools.jackson.databind.json.JsonMapper;
  * A guest writes numbered, synced records while its host is killed, frozen or cut off from the
  * other hosts, at random. The property {@code queztl.test.faults} says how often.
  */
-@LongTest
+@Soak
+@Tag("leases")
 class FailoverChaosTest {
     private static final String VM = "writer";
     private static final int FAULTS = Integer.getInteger("queztl.test.faults", 30);
-    private static final Duration PATIENCE =
-            Duration.ofSeconds(Integer.getInteger("queztl.test.patience", 300));
+
     private static final int INTERVAL_SECONDS = 3;
 
     private enum Fault {
@@ -66,26 +68,13 @@ class FailoverChaosTest {
      */
     private record Strike(Instant time, Instant checkpoint, String boot) {}
 
-    private final long seed = Long.getLong("queztl.test.seed", System.nanoTime());
+    private final long seed = Seeds.seed("FailoverChaosTest");
     private final Random random = new Random(seed);
     private final RecordDisk records = new RecordDisk();
     private final List<Strike> strikes = new ArrayList<>();
-    private final SeparateHosts hosts = new SeparateHosts(FailingCluster.timeScale());
+    @AutoClose private final SeparateHosts hosts = new SeparateHosts(FailingCluster.timeScale());
 
     FailoverChaosTest() throws IOException {}
-
-    @AfterEach
-    void removeHosts() throws IOException {
-        for (int host = 1; host <= 3; host++) {
-            Path log = VmStore.of(hosts.home(host)).logs().resolve("daemon.log");
-            if (Files.exists(log)) {
-                System.out.printf(
-                        "daemon of host %d:%n%s",
-                        host, Files.readString(log, StandardCharsets.ISO_8859_1));
-            }
-        }
-        hosts.close();
-    }
 
     @Test
     void onRbd_noAcknowledgedRecordIsLost_andNoTwoBootsWriteAtOnce() throws Exception {
@@ -163,7 +152,7 @@ class FailoverChaosTest {
 
     /** Runs the guest through all faults, stops it, and returns its last host. */
     private int endure(String disk) throws Exception {
-        System.out.println("seed " + seed);
+
         hosts.formCluster();
         hosts.on(1).done("cluster", "config", "checkpoint-interval", INTERVAL_SECONDS + "");
         hosts.on(1)
@@ -225,11 +214,11 @@ class FailoverChaosTest {
             System.out.printf(
                     "%s of host %d for %.1f s%n", fault, host, (System.nanoTime() - begun) / 1e9);
         } else {
-            await(
+            readUntil(
                     "the VM on another host",
                     () -> holders().stream().anyMatch(other -> other != host && runs(other)));
             long started = System.nanoTime();
-            await("a record of the next boot", () -> !boots.containsAll(records.boots()));
+            readUntil("a record of the next boot", () -> !boots.containsAll(records.boots()));
             System.out.printf(
                     "%s of host %d: started elsewhere after %.1f s, first record after %.1f s%n",
                     fault, host, (started - begun) / 1e9, (System.nanoTime() - begun) / 1e9);
@@ -243,9 +232,9 @@ class FailoverChaosTest {
 
     /** Waits until one host has the VM, and its guest writes; returns that host. */
     private int awaitCalm() throws Exception {
-        await("one copy of the VM", () -> holders().size() == 1 && runs(holders().getFirst()));
+        readUntil("one copy of the VM", () -> holders().size() == 1 && runs(holders().getFirst()));
         int before = records.acknowledged().size();
-        await("further records", () -> records.acknowledged().size() > before + 10);
+        readUntil("further records", () -> records.acknowledged().size() > before + 10);
         return holders().size() == 1 && runs(holders().getFirst())
                 ? holders().getFirst()
                 : awaitCalm();
@@ -254,21 +243,23 @@ class FailoverChaosTest {
     /** Waits for a checkpoint of the present boot on both other hosts, and returns its time. */
     private Instant awaitProtection(int host) throws Exception {
         Instant now = Instant.now();
-        long end = System.nanoTime() + PATIENCE.toNanos();
-        while (true) {
-            FutureTask<String> list =
-                    new FutureTask<>(() -> hosts.on(host).done("ps", "-a", "--json"));
-            Thread.ofVirtual().start(list);
-            await("the list of VMs", list::isDone);
-            JsonNode checkpoint =
-                    JsonMapper.builder().build().readTree(list.get()).path(0).path("checkpoint");
-            if (checkpoint.path("nodes").size() == 2
-                    && Instant.parse(checkpoint.path("taken").asString()).isAfter(now)) {
-                return Instant.parse(checkpoint.path("taken").asString());
-            }
-            assertThat(end - System.nanoTime()).as("a checkpoint: %s", list.get()).isPositive();
-            pause(500);
-        }
+        JsonNode held =
+                await("a checkpoint")
+                        .until(
+                                () -> checkpoint(host),
+                                checkpoint ->
+                                        checkpoint.path("nodes").size() == 2
+                                                && Instant.parse(
+                                                                checkpoint.path("taken").asString())
+                                                        .isAfter(now));
+        return Instant.parse(held.path("taken").asString());
+    }
+
+    private JsonNode checkpoint(int host) throws Exception {
+        FutureTask<String> list = new FutureTask<>(() -> hosts.on(host).done("ps", "-a", "--json"));
+        Thread.ofVirtual().start(list);
+        readUntil("the list of VMs", list::isDone);
+        return JsonMapper.builder().build().readTree(list.get()).path(0).path("checkpoint");
     }
 
     private @Nullable StoredVm stored(int host) {
@@ -293,17 +284,15 @@ class FailoverChaosTest {
 
     private void pause(long millis) throws Exception {
         long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(millis);
-        await("the end of a pause", () -> System.nanoTime() - end > 0);
+        readUntil("the end of a pause", () -> System.nanoTime() - end > 0);
     }
 
     /** Notes acknowledgements as they appear, until a condition holds. */
-    private void await(String what, BooleanSupplier condition) throws Exception {
-        long end = System.nanoTime() + PATIENCE.toNanos();
-        for (readLogs(); !condition.getAsBoolean(); readLogs()) {
-            assertThat(end - System.nanoTime())
-                    .as("waiting for %s, with seed %d", what, seed)
-                    .isPositive();
-            Thread.sleep(100);
-        }
+    private void readUntil(String what, BooleanSupplier condition) throws Exception {
+        await(what)
+                .until(() -> {
+                    readLogs();
+                    return condition.getAsBoolean();
+                });
     }
 }

@@ -1,6 +1,7 @@
 package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.cluster.GroupInfo;
 import io.queztl.base.ErrorCode;
@@ -71,42 +72,38 @@ final class GroupLifecycleTest {
 
     private void awaitReplacement(int node, String name, GroupInfo.Instance member)
             throws Exception {
-        cluster()
-                .await(
-                        "the replacement of " + member.name(),
-                        () -> {
-                            GroupInfo now = group(node, name);
-                            return now.state().equals(GroupInfo.READY)
-                                    && now.members().stream()
-                                            .noneMatch(each -> each.id().equals(member.id()));
-                        });
+        await("the replacement of " + member.name())
+                .until(() -> {
+                    GroupInfo now = group(node, name);
+                    return now.state().equals(GroupInfo.READY)
+                            && now.members().stream()
+                                    .noneMatch(each -> each.id().equals(member.id()));
+                });
     }
 
     private void removeAndExpectNothingLeft(String name) throws Exception {
         node(2).done("group", "rm", name);
-        cluster()
-                .await(
-                        "the deletion of VMs, templates and images",
-                        () -> {
-                            for (int i = 1; i <= 3; i++) {
-                                Home home = cluster().home(i);
-                                String[] templates =
-                                        DataFolder.of(home)
-                                                .resolve("templates")
-                                                .toFile()
-                                                .list((_, file) -> file.startsWith("template-"));
-                                LocalNode local = new LocalNode(home);
-                                if (templates != null && templates.length > 0
-                                        || !local.list(true).isEmpty()
-                                        || local.images()
-                                                .list()
-                                                .toString()
-                                                .contains("queztl-group/" + name)) {
-                                    return false;
-                                }
-                            }
-                            return true;
-                        });
+        await("the deletion of VMs, templates and images")
+                .until(() -> {
+                    for (int i = 1; i <= 3; i++) {
+                        Home home = cluster().home(i);
+                        String[] templates =
+                                DataFolder.of(home)
+                                        .resolve("templates")
+                                        .toFile()
+                                        .list((_, file) -> file.startsWith("template-"));
+                        LocalNode local = new LocalNode(home);
+                        if (templates != null && templates.length > 0
+                                || !local.list(true).isEmpty()
+                                || local.images()
+                                        .list()
+                                        .toString()
+                                        .contains("queztl-group/" + name)) {
+                            return false;
+                        }
+                    }
+                    return true;
+                });
     }
 
     @Test
@@ -205,10 +202,8 @@ final class GroupLifecycleTest {
         }
         node(lost).done("cluster", "status");
         String id = victim.id();
-        cluster()
-                .await(
-                        "the deletion of the replaced member",
-                        () -> new LocalNode(cluster().home(lost)).find(id) == null);
+        await("the deletion of the replaced member")
+                .until(() -> new LocalNode(cluster().home(lost)).find(id) == null);
         System.out.println(node(1).done("group", "inspect", "api"));
         removeAndExpectNothingLeft("api");
     }

@@ -2,6 +2,7 @@ package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.GroupService;
 import io.queztl.api.cluster.GroupEvent;
@@ -12,7 +13,6 @@ import io.queztl.e2e.daemon.Api;
 import io.queztl.e2e.daemon.Browser;
 import io.queztl.e2e.support.Journey;
 import io.queztl.limits.Ports;
-import io.queztl.node.Nodes;
 import io.queztl.testkit.LongTest;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -25,7 +25,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -36,23 +35,11 @@ class GroupTest extends ClusterFixture {
     private static final int CONFLICT = ErrorCode.CONFLICT.exitStatus();
 
     private final int port = Ports.reserve();
-    private boolean hasNetwork;
 
     GroupTest() throws IOException {}
 
-    @AfterEach
-    void removeGroups() throws Exception {
-        for (GroupInfo group : groups().list()) {
-            node(1).done("group", "rm", group.name());
-        }
-        if (hasNetwork) {
-            removeVms();
-            node(1).done("network", "rm", "shop");
-        }
-    }
-
     private GroupService groups() {
-        return Nodes.of(cluster().home(1)).groups();
+        return api(1).groups();
     }
 
     private String[] create(String name, String... options) throws Exception {
@@ -73,11 +60,6 @@ class GroupTest extends ClusterFixture {
         return line.toArray(String[]::new);
     }
 
-    private void createNetwork() throws Exception {
-        node(1).done("network", "create", "shop");
-        hasNetwork = true;
-    }
-
     private String get(String path) throws IOException {
         return WebLoad.get(new InetSocketAddress("127.0.0.1", port), path);
     }
@@ -88,10 +70,8 @@ class GroupTest extends ClusterFixture {
         node(1).done(create("web", "--min", "2"));
         try (WebLoad load =
                 new WebLoad(cluster(), port).add(2, WebLoad.WHO, Duration.ofMillis(20))) {
-            cluster()
-                    .await(
-                            "both members",
-                            () -> load.answers().equals(Set.of("v1 web-1", "v1 web-2")));
+            await("both members")
+                    .until(() -> load.answers().equals(Set.of("v1 web-1", "v1 web-2")));
             node(2).done("group", "scale", "web", "1");
             assertThat(get(WebLoad.WHO))
                     .isEqualTo("v1 " + groups().get("web").members().getFirst().name());
@@ -103,7 +83,7 @@ class GroupTest extends ClusterFixture {
     @LongTest
     @Timeout(7200)
     void underLoad_itGrowsIsUpdatedAndShrinks_andNoRequestFails() throws Exception {
-        createNetwork();
+        node(1).done("network", "create", "shop");
         node(1).done(
                         create(
                                 "web",
@@ -140,21 +120,18 @@ class GroupTest extends ClusterFixture {
                     awaitSize(3, heavy);
                     node(2).done("group", "update", "web", "-e", "VERSION=" + version);
                     assertThat(get("/")).isEqualTo(version);
-                    cluster()
-                            .await(
-                                    "three new members",
-                                    () ->
-                                            heavy.answers().stream()
-                                                            .filter(each ->
-                                                                    each.startsWith(version + " "))
-                                                            .count()
-                                                    >= 3);
+                    await("three new members")
+                            .until(() ->
+                                    heavy.answers().stream()
+                                                    .filter(each -> each.startsWith(version + " "))
+                                                    .count()
+                                            >= 3);
                     report("updated to " + version, heavy);
                 }
                 awaitSize(1, light);
             }
             String last = "v" + (rounds + 1);
-            cluster().await("the last version by name", () -> answersByName().contains(last));
+            await("the last version by name").until(() -> answersByName().contains(last));
         }
         assertThat(answersByName()).allMatch(line -> line.matches("v\\d+")).contains("v1");
         assertThat(groups().get("web").events())
@@ -167,15 +144,13 @@ class GroupTest extends ClusterFixture {
     }
 
     private void awaitSize(int size, WebLoad load) throws Exception {
-        cluster()
-                .await(
-                        size + " members",
-                        () -> {
-                            GroupInfo group = groups().get("web");
-                            return !load.answers().isEmpty()
-                                    && group.serving() == size
-                                    && group.members().size() == size;
-                        });
+        await(size + " members")
+                .until(() -> {
+                    GroupInfo group = groups().get("web");
+                    return !load.answers().isEmpty()
+                            && group.serving() == size
+                            && group.members().size() == size;
+                });
         report(size + " members", load);
     }
 
@@ -186,7 +161,7 @@ class GroupTest extends ClusterFixture {
     @Test
     @LongTest
     void memberIsDeafOrMigrates_orADaemonIsKilled_noRequestFails() throws Exception {
-        createNetwork();
+        node(1).done("network", "create", "shop");
         // The health check notices nothing, so the link alone must avoid the deaf member.
         node(1).done(
                         create(
@@ -249,10 +224,8 @@ class GroupTest extends ClusterFixture {
                 api.done(
                         "POST", "/v1/groups?wait=600", Json.write(Map.of("name", "web", "vm", vm)));
         api.checkSchema("Group", task.path("result"));
-        cluster()
-                .await(
-                        "a member",
-                        () -> api.done("GET", "/v1/groups/web").path("serving").asInt() == 1);
+        await("a member")
+                .until(() -> api.done("GET", "/v1/groups/web").path("serving").asInt() == 1);
         assertThat(get("/")).isEqualTo("v1");
         assertThat(api.ask("GET", "/metrics", null, Map.of()).body())
                 .contains("queztl_group_members{group=\"web\",phase=\"serving\"} 1.0");

@@ -1,6 +1,7 @@
 package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.support.Tool;
 import io.queztl.images.disk.ImageFormat;
@@ -13,8 +14,6 @@ import io.queztl.store.vm.VmStore;
 import io.queztl.testkit.LongTest;
 import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -23,38 +22,24 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A guest writes synced records to a local disk while an operator reboots all hosts. */
 @LongTest
+@Tag("leases")
 class MaintenanceTest {
     private static final String VM = "writer";
-    private static final Duration PATIENCE =
-            Duration.ofSeconds(Integer.getInteger("queztl.test.patience", 300));
 
     /** Longer than the leader waits for a silent node, except after a cold start. */
     private static final Duration LATE =
             Duration.ofSeconds(Math.round(14 * Double.parseDouble(FailingCluster.timeScale())));
 
     private final RecordDisk records = new RecordDisk();
-    private final SeparateHosts hosts = new SeparateHosts(FailingCluster.timeScale());
+    @AutoClose private final SeparateHosts hosts = new SeparateHosts(FailingCluster.timeScale());
 
     MaintenanceTest() throws IOException {}
-
-    @AfterEach
-    void removeHosts() throws IOException {
-        try (hosts) {
-            for (int host = 1; host <= 3; host++) {
-                Path log = VmStore.of(hosts.home(host)).logs().resolve("daemon.log");
-                if (Files.exists(log)) {
-                    System.out.printf(
-                            "daemon of host %d:%n%s",
-                            host, Files.readString(log, StandardCharsets.ISO_8859_1));
-                }
-            }
-        }
-    }
 
     @Test
     void drainsRebootsAndAColdStart_loseNoAcknowledgedRecord() throws Exception {
@@ -81,7 +66,7 @@ class MaintenanceTest {
         }
         Thread.sleep(LATE);
         hosts.on(owner).done("cluster", "status");
-        await("the guest's second boot", () -> records.boots().size() == 2);
+        readUntil("the guest's second boot", () -> records.boots().size() == 2);
         assertThat(awaitRecords()).isEqualTo(owner);
 
         hosts.on(owner).done("stop", "--force", VM);
@@ -128,9 +113,9 @@ class MaintenanceTest {
 
     /** Waits until one host has the VM and its guest acknowledges records; returns that host. */
     private int awaitRecords() throws Exception {
-        await("one copy of the VM", () -> holders().size() == 1);
+        readUntil("one copy of the VM", () -> holders().size() == 1);
         int before = records.acknowledged().size();
-        await("further records", () -> records.acknowledged().size() > before + 10);
+        readUntil("further records", () -> records.acknowledged().size() > before + 10);
         return holders().getFirst();
     }
 
@@ -150,11 +135,12 @@ class MaintenanceTest {
         }
     }
 
-    private void await(String what, Callable<Boolean> condition) throws Exception {
-        long end = System.nanoTime() + PATIENCE.toNanos();
-        for (readLogs(); !condition.call(); readLogs()) {
-            assertThat(end - System.nanoTime()).as("waiting for %s", what).isPositive();
-            Thread.sleep(100);
-        }
+    /** Notes acknowledgements as they appear, until a condition holds. */
+    private void readUntil(String what, Callable<Boolean> condition) {
+        await(what)
+                .until(() -> {
+                    readLogs();
+                    return condition.call();
+                });
     }
 }

@@ -1,6 +1,7 @@
 package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.FileTrees;
@@ -11,6 +12,7 @@ import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
 import io.queztl.guests.stock.StockGuest;
+import io.queztl.limits.Evidence;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -92,7 +94,7 @@ final class SeparateHosts implements AutoCloseable {
 
     SeparateHosts(String timeScale) throws IOException {
         this.timeScale = timeScale;
-        folder = Files.createTempDirectory(Path.of("/tmp"), "qh");
+        folder = Evidence.newFolder();
         Files.setPosixFilePermissions(folder, PosixFilePermissions.fromString("rwxr-xr-x"));
     }
 
@@ -278,12 +280,14 @@ final class SeparateHosts implements AutoCloseable {
     }
 
     /** Kills a host's processes and empties its runtime folder. The next command boots it. */
-    void switchOff(int host) throws IOException, InterruptedException {
+    void switchOff(int host) {
         // A daemon and its link process start each other again.
-        for (List<ProcessHandle> left = processes(host); !left.isEmpty(); left = processes(host)) {
-            left.forEach(ProcessHandle::destroyForcibly);
-            Thread.sleep(100);
-        }
+        await("the end of host " + host)
+                .until(() -> {
+                    List<ProcessHandle> left = processes(host);
+                    left.forEach(ProcessHandle::destroyForcibly);
+                    return left.isEmpty();
+                });
         FileTrees.deleteQuietly(runtimeFolder(host).resolve("queztl"));
     }
 
@@ -343,8 +347,6 @@ final class SeparateHosts implements AutoCloseable {
             for (int host = 1; host <= namespaces.size(); host++) {
                 switchOff(host);
             }
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
         } finally {
             Stream.of(delayLine, relay)
                     .filter(Objects::nonNull)
@@ -352,7 +354,6 @@ final class SeparateHosts implements AutoCloseable {
             for (Namespace namespace : namespaces) {
                 namespace.close();
             }
-            FileTrees.deleteQuietly(folder);
         }
     }
 }

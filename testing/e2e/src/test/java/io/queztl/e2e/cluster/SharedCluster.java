@@ -1,5 +1,10 @@
 package io.queztl.e2e.cluster;
 
+import io.queztl.base.files.FileTrees;
+import io.queztl.limits.Evidence;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
@@ -8,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The cluster of {@link ClusterFixture}, which one test uses at a time. Its idle daemons take CPU
- * time from other tests, so it is removed after a while without use.
+ * time from other tests, so it is stopped after a while without use.
  */
 final class SharedCluster implements AutoCloseable {
     private static final int IDLE_SECONDS = 240;
@@ -19,8 +24,8 @@ final class SharedCluster implements AutoCloseable {
     private @Nullable Future<?> expiry;
     private boolean inUse;
 
-    /** Why a removal has failed; {@link #close} reports it. */
-    private @Nullable Throwable failure;
+    /** Outlasts a cluster that has failed, so that its evidence can be copied. */
+    private @Nullable Path folder;
 
     /** Returns the cluster, and starts it if there is none. */
     synchronized TestCluster acquire() throws Exception {
@@ -28,8 +33,13 @@ final class SharedCluster implements AutoCloseable {
         if (expiry != null) {
             expiry.cancel(false);
         }
+        if (cluster == null || folder == null) {
+            deleteFolder();
+            folder = Files.createTempDirectory(Path.of("/tmp"), "qc");
+        }
+        Evidence.include(folder);
         if (cluster == null) {
-            cluster = TestCluster.start(3);
+            cluster = TestCluster.startIn(folder, 3, Map.of());
         }
         return cluster;
     }
@@ -38,30 +48,29 @@ final class SharedCluster implements AutoCloseable {
     synchronized void release(boolean failed) {
         inUse = false;
         if (failed) {
-            remove();
+            stop();
         } else {
-            expiry = timer.schedule(this::remove, IDLE_SECONDS, TimeUnit.SECONDS);
+            expiry = timer.schedule(this::stop, IDLE_SECONDS, TimeUnit.SECONDS);
         }
     }
 
-    private synchronized void remove() {
-        if (inUse || cluster == null) {
-            return;
-        }
-        try {
+    private synchronized void stop() {
+        if (!inUse && cluster != null) {
             cluster.close();
-        } catch (RuntimeException | AssertionError e) {
-            failure = e;
+            cluster = null;
         }
-        cluster = null;
+    }
+
+    private void deleteFolder() {
+        if (folder != null) {
+            FileTrees.deleteQuietly(folder);
+        }
     }
 
     @Override
     public synchronized void close() {
         release(true);
-        timer.shutdown();
-        if (failure != null) {
-            throw new AssertionError("the shared cluster was not removed cleanly", failure);
-        }
+        timer.shutdownNow();
+        deleteFolder();
     }
 }

@@ -2,21 +2,24 @@ package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.api.Node;
+import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.base.files.DemoNode;
-import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.ProcessText;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
+import io.queztl.limits.Evidence;
 import io.queztl.limits.Stacks;
 import io.queztl.node.DemoCluster;
+import io.queztl.node.Nodes;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.VmStore;
+import io.queztl.testkit.TestCeph;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -24,13 +27,13 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
+import org.awaitility.Awaitility;
 
 /**
  * The nodes of {@code queztl cluster demo}, in a folder of a test's own. Nodes are counted from 1.
  */
 public final class TestCluster implements AutoCloseable {
-    private static final Duration PATIENCE =
-            Duration.ofSeconds(Integer.getInteger("queztl.test.patience", 300));
 
     private final Path folder;
     private final int size;
@@ -49,29 +52,47 @@ public final class TestCluster implements AutoCloseable {
 
     /** Starts a cluster whose processes have further variables. */
     public static TestCluster start(int size, Map<String, String> more) throws Exception {
-        // Short, because the paths of sockets are limited.
-        Path folder = Files.createTempDirectory(Path.of("/tmp"), "qc");
+        return startIn(Evidence.newFolder(), size, more);
+    }
+
+    /** Starts a cluster in a folder of the caller's, whose path must be short, for sockets. */
+    public static TestCluster startIn(Path folder, int size, Map<String, String> more)
+            throws Exception {
         Map<String, String> variables = new TreeMap<>();
         variables.put(
                 "QUEZTL_CLUSTER_TIME_SCALE",
                 System.getenv().getOrDefault("QUEZTL_CLUSTER_TIME_SCALE", "5"));
         variables.put(
                 "QUEZTL_FAILPOINTS",
-                Files.createDirectory(folder.resolve("checkpoints")).toString());
-        variables.putAll(more);
-        TestCluster cluster = new TestCluster(folder, size, variables);
-        boolean started = false;
+                Files.createDirectories(folder.resolve("checkpoints")).toString());
+        TestCluster cluster = new TestCluster(folder, size, variables).with(more);
         try {
-            assertThat(cluster.node(1).done("cluster", "demo", "-n", Integer.toString(size)))
+            // Only daemons get these: with them, no command could run in the test's JVM.
+            OwnFolders first = cluster.with(cluster.cephVariables()).with(more).node(1);
+            assertThat(first.done("cluster", "demo", "-n", Integer.toString(size)))
                     .isEqualTo("export QUEZTL_DEMO_NODE=node1\n");
-            started = true;
             return cluster;
-        } finally {
-            if (!started) {
-                OwnFolders.endProcesses(folder);
-                FileTrees.deleteQuietly(folder);
-            }
+        } catch (Exception | AssertionError e) {
+            cluster.close();
+            throw e;
         }
+    }
+
+    /** Returns the same cluster, with further variables for its commands. */
+    TestCluster with(Map<String, String> more) {
+        Map<String, String> all = new TreeMap<>(variables);
+        all.putAll(more);
+        return new TestCluster(folder, size, all);
+    }
+
+    /** Returns where the daemons expect a {@link TestCeph}, if a test starts one. */
+    Path cephFolder() {
+        return folder.resolve("ceph");
+    }
+
+    private Map<String, String> cephVariables() {
+        return Map.of(
+                "CEPH_CONF", cephFolder() + "/ceph.conf", "CEPH_ARGS", "--id " + TestCeph.USER);
     }
 
     public int size() {
@@ -88,6 +109,22 @@ public final class TestCluster implements AutoCloseable {
         variables.forEach((name, value) -> launcher.add(name + "=" + value));
         launcher.addAll(Queztl.command());
         return new OwnFolders(folder, launcher);
+    }
+
+    /**
+     * Calls a node from this JVM. Its daemon must be running, and VMs must be started by commands,
+     * so that their runners have the launcher's options.
+     */
+    public Node api(int number) {
+        return Nodes.of(home(number));
+    }
+
+    /** Migrates a VM to a node, without a command. */
+    public void migrate(String vm, int target) throws IOException, InterruptedException {
+        Evidence.note("migrating %s to node %d".formatted(vm, target));
+        api(target)
+                .migrations()
+                .migrate(vm, DemoCluster.name(target), MigrationOptions.DEFAULT, _ -> {});
     }
 
     /** Returns a node's Home, for its folders and for calls from this JVM. */
@@ -114,14 +151,13 @@ public final class TestCluster implements AutoCloseable {
      * class.
      */
     public List<ProcessHandle> processes(int number, String argument) {
-        return ProcessHandle.allProcesses()
-                .filter(each -> {
-                    Map<String, String> environment = ProcessText.environment(each);
-                    return folder.toString().equals(environment.get("XDG_RUNTIME_DIR"))
-                            && DemoCluster.name(number).equals(environment.get(DemoNode.VARIABLE))
-                            && ProcessText.commandLine(each).stream()
-                                    .anyMatch(word -> word.endsWith(argument));
-                })
+        return processesIn(folder)
+                .filter(each ->
+                        DemoCluster.name(number)
+                                .equals(ProcessText.environment(each).get(DemoNode.VARIABLE)))
+                .filter(each ->
+                        ProcessText.commandLine(each).stream()
+                                .anyMatch(word -> word.endsWith(argument)))
                 .toList();
     }
 
@@ -129,25 +165,23 @@ public final class TestCluster implements AutoCloseable {
      * Kills a node's daemon. The next command on that node starts another, and so does its link
      * process.
      */
-    public void killDaemon(int number) throws Exception {
+    public void killDaemon(int number) {
         List<ProcessHandle> daemons = processes(number, "daemon");
         daemons.forEach(ProcessHandle::destroyForcibly);
-        await(
-                "the daemon's exit",
-                () -> daemons.stream().allMatch(each -> ProcessText.environment(each).isEmpty()));
+        Awaitility.await("the daemon's exit")
+                .until(() ->
+                        daemons.stream().allMatch(each -> ProcessText.environment(each).isEmpty()));
     }
 
-    /** Waits for a condition; a failure shows the daemons' stacks and the ends of their logs. */
-    public void await(String what, Callable<Boolean> condition) throws Exception {
-        long end = System.nanoTime() + PATIENCE.toNanos();
-        while (!condition.call()) {
-            if (System.nanoTime() - end > 0) {
-                for (int i = 1; i <= size; i++) {
-                    processes(i, "daemon").forEach(each -> System.out.print(Stacks.of(each)));
-                }
-                throw new AssertionError("timed out waiting for " + what + "\n" + logs());
-            }
-            Thread.sleep(200);
+    /** Waits for a condition. */
+    public void await(String what, Callable<Boolean> condition) {
+        Awaitility.await(what).until(condition);
+    }
+
+    /** Adds the daemons' stacks to the evidence. */
+    void noteStacks() {
+        for (int i = 1; i <= size; i++) {
+            processes(i, "daemon").forEach(each -> Evidence.note(Stacks.of(each)));
         }
     }
 
@@ -167,23 +201,26 @@ public final class TestCluster implements AutoCloseable {
         return text.toString();
     }
 
-    /**
-     * Removes the cluster with {@code cluster demo --down}, which must leave no process and no
-     * folder.
-     */
+    /** Ends the processes. The nodes' files stay, as evidence. */
     @Override
     public void close() {
-        try {
-            node(1).done("cluster", "demo", "--down");
-            assertThat(folder.resolve("queztl/demo")).doesNotExist();
-            for (int i = 1; i <= size; i++) {
-                assertThat(processes(i, "--module-path")).isEmpty();
-            }
-        } catch (Exception e) {
-            throw new IllegalStateException(e);
-        } finally {
-            OwnFolders.endProcesses(folder);
-            FileTrees.deleteQuietly(folder);
-        }
+        endProcesses(folder);
+    }
+
+    /** Ends the processes of the nodes in a folder, whose daemon and link restart each other. */
+    static void endProcesses(Path folder) {
+        Awaitility.await("the end of the nodes")
+                .until(() -> {
+                    List<ProcessHandle> left = processesIn(folder).toList();
+                    left.forEach(ProcessHandle::destroyForcibly);
+                    return left.isEmpty();
+                });
+    }
+
+    private static Stream<ProcessHandle> processesIn(Path folder) {
+        return ProcessHandle.allProcesses()
+                .filter(each ->
+                        folder.toString()
+                                .equals(ProcessText.environment(each).get("XDG_RUNTIME_DIR")));
     }
 }

@@ -1,6 +1,7 @@
 package io.queztl.e2e.migration;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.base.files.Home;
 import io.queztl.e2e.support.EchoStream;
@@ -16,7 +17,6 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -41,12 +41,6 @@ public class AnchorTest extends OwnFoldersFixture {
         Matcher port = PORT.matcher(list);
         assertThat(port.find()).as(list).isTrue();
         return Integer.parseInt(port.group(1));
-    }
-
-    private static void await(Callable<Boolean> condition) throws Exception {
-        while (!condition.call()) {
-            Thread.sleep(50);
-        }
     }
 
     /** Returns what a process has open or mapped. */
@@ -101,15 +95,16 @@ public class AnchorTest extends OwnFoldersFixture {
                             .extracting(Anchors.Entry::connections)
                             .containsExactly(2, 1);
                 }
-                await(() -> anchors.list().size() == 1);
+                await("one anchor").until(() -> anchors.list().size() == 1);
 
                 long anchor = anchors.list().getFirst().pid();
-                await(() ->
-                        Stream.of(folder + "/queztl/vms", "memfd:")
-                                .noneMatch(resources(anchor)::contains));
+                await("the release of the VM's resources")
+                        .until(() ->
+                                Stream.of(folder + "/queztl/vms", "memfd:")
+                                        .noneMatch(resources(anchor)::contains));
 
                 ProcessHandle.of(anchor).orElseThrow().destroyForcibly();
-                await(() -> own.done("logs", "echo").contains("disconnected"));
+                await("the reset").until(() -> own.done("logs", "echo").contains("disconnected"));
                 assertThat(anchors.list()).isEmpty();
             }
         }

@@ -1,13 +1,14 @@
 package io.queztl.e2e.migration;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
 import io.queztl.e2e.cluster.ClusterFixture;
 import io.queztl.e2e.support.EchoClient;
 import io.queztl.e2e.support.ExampleImages;
 import io.queztl.e2e.support.GuestProgram;
-import io.queztl.testkit.LongTest;
+import io.queztl.testkit.Soak;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -31,7 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
  * A busy guest with two vCPUs ({@code testing/e2e/suites/busy.c}) migrates around three nodes,
  * every third time by post-copy. {@code -Dqueztl.test.migrations=N} sets how often.
  */
-@LongTest
+@Soak
 @Timeout(6 * 3600)
 class BusyMigrationTest extends ClusterFixture {
     private static final int MIGRATIONS = Integer.getInteger("queztl.test.migrations", 50);
@@ -78,8 +79,6 @@ class BusyMigrationTest extends ClusterFixture {
     void cleanUp() throws Exception {
         processes.forEach(Process::destroyForcibly);
         System.out.print(node(1).run("logs", "--tail", "20", "busy").out());
-        node(1).run("rm", "-f", "busy", "peer");
-        node(1).run("network", "rm", NETWORK);
     }
 
     @Test
@@ -97,7 +96,7 @@ class BusyMigrationTest extends ClusterFixture {
                             .redirectError(ProcessBuilder.Redirect.INHERIT)
                             .start();
             processes.add(exec);
-            cluster().await("the guest's server", () -> read("logs").contains(" listening\n"));
+            await("the guest's server").until(() -> read("logs").contains(" listening\n"));
 
             try (Socket socket = publishedPort()) {
                 List<EchoClient> clients =
@@ -150,7 +149,7 @@ class BusyMigrationTest extends ClusterFixture {
                     "--node node2 --net %s,ip=%s %s".formatted(NETWORK, PEER, image),
                     "echo",
                     program);
-            cluster().await("the peer", () -> node(1).done("logs", "peer").contains("listening"));
+            await("the peer").until(() -> node(1).done("logs", "peer").contains("listening"));
             run(
                     "busy",
                     "--node node1 -c 2 -p 0:5000 --net %s,host-access=loopback %s"
@@ -216,18 +215,16 @@ class BusyMigrationTest extends ClusterFixture {
         int length = read("logs").length();
         for (EchoClient client : clients) {
             long before = client.lines();
-            cluster().await(client.toString(), () -> client.lines() > before + 1);
+            await(client.toString()).until(() -> client.lines() > before + 1);
         }
         for (String worker : WORKERS) {
-            cluster()
-                    .await(
-                            "the guest's thread " + worker,
-                            () -> {
-                                String output = read("logs");
-                                assertThat(output.lines().filter(line -> line.contains("FAILED")))
-                                        .isEmpty();
-                                return output.indexOf(" " + worker + " ", length) >= 0;
-                            });
+            await("the guest's thread " + worker)
+                    .until(() -> {
+                        String output = read("logs");
+                        assertThat(output.lines().filter(line -> line.contains("FAILED")))
+                                .isEmpty();
+                        return output.indexOf(" " + worker + " ", length) >= 0;
+                    });
         }
     }
 

@@ -1,6 +1,7 @@
 package io.queztl.e2e.migration;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.support.TinyKernel;
 import io.queztl.emulator.SoftwareAccelerator;
@@ -18,6 +19,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
@@ -104,9 +106,11 @@ abstract class CountingGuestFixture {
     /** Waits until the guest has checked all of its pages once more. */
     static void assertRuns(VirtualMachine machine) throws InterruptedException {
         int before = passes(machine);
-        while (Integer.compareUnsigned(passes(machine) - before, 2) < 0 && !machine.ended()) {
-            Thread.sleep(1);
-        }
+        await("two passes")
+                .pollInterval(Duration.ofMillis(1))
+                .until(() ->
+                        Integer.compareUnsigned(passes(machine) - before, 2) >= 0
+                                || machine.ended());
         assertThat(machine.ended() ? machine.awaitExit() : null).isNull();
     }
 

@@ -1,6 +1,7 @@
 package io.queztl.e2e.migration;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.cluster.ClusterFixture;
 import io.queztl.node.DemoCluster;
@@ -48,7 +49,7 @@ class ExecMigrationTest extends ClusterFixture {
                     node(1).done("migrate", "pipe", DemoCluster.name(1 + i % 3));
                 }
                 long before = verified.get();
-                cluster().await("output", () -> verified.get() > before + 10 || read.isDone());
+                await("output").until(() -> verified.get() > before + 10 || read.isDone());
             }
             enough.set(true);
             assertThat(read.get()).isEqualTo(written.get());

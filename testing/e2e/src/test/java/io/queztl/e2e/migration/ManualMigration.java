@@ -21,6 +21,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.stream.Stream;
+import org.awaitility.Awaitility;
 
 /** The steps that a cluster takes to migrate a running VM between two hosts. */
 public final class ManualMigration {
@@ -104,8 +105,8 @@ public final class ManualMigration {
 
     /** Waits until the runners make no more progress by themselves. */
     MigrationStatus await() throws Exception {
-        MigrationHost.await(
-                "the migration's end", () -> !source.endpoint.status(vm, id).phase().active());
+        Awaitility.await("the migration's end")
+                .until(() -> !source.endpoint.status(vm, id).phase().active());
         return source.endpoint.status(vm, id);
     }
 

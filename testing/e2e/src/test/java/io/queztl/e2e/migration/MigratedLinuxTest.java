@@ -1,6 +1,7 @@
 package io.queztl.e2e.migration;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
@@ -12,7 +13,9 @@ import io.queztl.guests.stock.StockGuest;
 import io.queztl.guests.stock.StockModules;
 import io.queztl.images.disk.Images;
 import io.queztl.images.disk.MigratableImage;
+import io.queztl.limits.Evidence;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.Soak;
 import io.queztl.vmm.builder.MachineBuilder;
 import io.queztl.vmm.builder.Outcome;
 import io.queztl.vmm.builder.VirtualMachine;
@@ -92,7 +95,7 @@ class MigratedLinuxTest {
     }
 
     @Test
-    @LongTest
+    @Soak
     void busyGuest_migratedOften_losesNothing() throws Exception {
         migrate(Integer.getInteger("queztl.test.migrations", 100));
     }
@@ -129,6 +132,7 @@ class MigratedLinuxTest {
             assertThat(machine.console().receive(new byte[] {'\n'})).isOne();
             assertThat(machine.awaitExit()).as(text()).isInstanceOf(Outcome.PoweredOff.class);
         } finally {
+            Evidence.note(text());
             machine.close();
         }
         assertThat(text()).doesNotContain("WRONG");
@@ -150,12 +154,13 @@ class MigratedLinuxTest {
                         new BalloonConfig(16 << 20)));
     }
 
-    private void awaitRound(VirtualMachine machine) throws InterruptedException {
+    private void awaitRound(VirtualMachine machine) {
         int before = rounds().size();
-        while (rounds().size() < before + 2) {
-            assertThat(machine.ended()).as(text()).isFalse();
-            Thread.sleep(20);
-        }
+        await("two rounds")
+                .until(() -> {
+                    assertThat(machine.ended()).as(text()).isFalse();
+                    return rounds().size() >= before + 2;
+                });
     }
 
     /** Real mode, shadow RAM, flash, and the start of the second vCPU. */
@@ -196,6 +201,7 @@ class MigratedLinuxTest {
             }
             assertThat(machine.awaitExit()).as(text()).isInstanceOf(Outcome.PoweredOff.class);
         } finally {
+            Evidence.note(text());
             machine.close();
         }
         assertThat(migrations).isGreaterThan(1);

@@ -17,7 +17,6 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -25,10 +24,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.stream.IntStream;
+import org.awaitility.Awaitility;
 
 /** One Home of a test that migrates VMs without a cluster: its commands, node and checkpoints. */
 public final class MigrationHost {
-    private static final Duration TIMEOUT = Duration.ofMinutes(5);
 
     public final OwnFolders cli;
     public final LocalNode node;
@@ -47,13 +46,9 @@ public final class MigrationHost {
         endpoint = new MigrationEndpoint(home);
     }
 
-    /** Waits until a condition holds. */
-    public static void await(String what, Callable<Boolean> condition) throws Exception {
-        long end = System.nanoTime() + TIMEOUT.toNanos();
-        while (!condition.call()) {
-            assertThat(end - System.nanoTime()).as(what).isPositive();
-            Thread.sleep(20);
-        }
+    /** Waits for a condition. */
+    public static void await(String what, Callable<Boolean> condition) {
+        Awaitility.await(what).until(condition);
     }
 
     /** Makes this host's runners wait at a step. */
@@ -64,15 +59,15 @@ public final class MigrationHost {
     /** Waits for the runner that has reached a step. */
     ProcessHandle reached(String step) throws Exception {
         Path file = checkpoints.resolve(step + ".reached");
-        await(step, () -> Files.exists(file));
+        Awaitility.await(step).until(() -> Files.exists(file));
         return ProcessHandle.of(Long.parseLong(Files.readString(file))).orElseThrow();
     }
 
     /** The same, but fails with the errors of a command that ends first. */
     ProcessHandle reached(String step, Process command) throws Exception {
-        await(
-                step,
-                () -> !command.isAlive() || Files.exists(checkpoints.resolve(step + ".reached")));
+        Awaitility.await(step)
+                .until(() ->
+                        !command.isAlive() || Files.exists(checkpoints.resolve(step + ".reached")));
         if (!command.isAlive()) {
             throw new AssertionError(
                     "the command ended before %s: %s"
@@ -105,7 +100,7 @@ public final class MigrationHost {
     void assertCounting(String vm) throws Exception {
         Path log = node.store().get(vm).log();
         long before = Files.size(log);
-        await("more output", () -> Files.size(log) > before + 10);
+        Awaitility.await("more output").until(() -> Files.size(log) > before + 10);
         assertCounted(Files.readString(log));
     }
 

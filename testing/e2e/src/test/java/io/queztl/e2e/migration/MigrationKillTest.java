@@ -1,6 +1,7 @@
 package io.queztl.e2e.migration;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.StopOptions;
 import io.queztl.api.cluster.ClusterStatus;
@@ -9,6 +10,7 @@ import io.queztl.api.cluster.NodeInfo;
 import io.queztl.e2e.cluster.CountingVm;
 import io.queztl.e2e.cluster.TestCluster;
 import io.queztl.e2e.support.Queztl;
+import io.queztl.limits.Evidence;
 import io.queztl.node.DemoCluster;
 import io.queztl.node.LocalNode;
 import io.queztl.node.Nodes;
@@ -24,6 +26,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
@@ -92,12 +95,16 @@ class MigrationKillTest {
         }
     }
 
+    /** A dynamic test's own folder would not outlast it. */
+    private final Path folder = Evidence.newFolder();
+
+    private int clusters;
     private @Nullable CountingVm shared;
     private int kills;
 
     private CountingVm vm() throws Exception {
         if (shared == null) {
-            TestCluster cluster = TestCluster.start(3);
+            TestCluster cluster = TestCluster.startIn(folder.resolve("" + ++clusters), 3, Map.of());
             shared = new CountingVm(cluster, "count");
             cluster.node(1).done("network", "create", "net");
             CountingVm.run(cluster, "count", 1);
@@ -139,8 +146,7 @@ class MigrationKillTest {
         try {
             run(party, step);
         } catch (AssertionError | Exception e) {
-            System.out.printf(
-                    "%s/%s failed: %s%n%s", party.label(), step, e, vm().cluster().logs());
+
             removeCluster();
             throw e;
         }
@@ -159,7 +165,7 @@ class MigrationKillTest {
         }
         long runs = Objects.requireNonNull(vm.stored().run()).number();
 
-        vm.await("a whole cluster", () -> isWhole(cluster));
+        await("a whole cluster").until(() -> isWhole(cluster));
         // The command must outlive the leader, or the test would not know when the migration ends.
         int from = party == Party.LEADER ? source : third;
         Held held = Held.at(vm, label.replace(STOPPED, ""), from, target, postCopy);
@@ -185,9 +191,8 @@ class MigrationKillTest {
             cluster.node(daemon).done("cluster", "status"); // starts it, unless its link has
         }
         if (party == Party.CLIENT) {
-            vm.await(
-                    "the arrival",
-                    () -> vm.copies().get(target) instanceof StoredVm copy && copy.isHere());
+            await("the arrival")
+                    .until(() -> vm.copies().get(target) instanceof StoredVm copy && copy.isHere());
         }
         int owner = vm.awaitOneCopy();
         System.out.printf(
@@ -220,7 +225,7 @@ class MigrationKillTest {
         }
         vm.verify(kills);
         if (owner == source) {
-            vm.await("a whole cluster", () -> isWhole(cluster));
+            await("a whole cluster").until(() -> isWhole(cluster));
             Nodes.of(cluster.home(source))
                     .migrations()
                     .migrate("count", DemoCluster.name(target), MigrationOptions.DEFAULT, _ -> {});
@@ -255,7 +260,7 @@ class MigrationKillTest {
     }
 
     private void restart(CountingVm vm, int owner) throws Exception {
-        vm.await("the end of the runner", () -> !vm.stored().running());
+        await("the end of the runner").until(() -> !vm.stored().running());
         assertThat(Objects.requireNonNull(vm.stored().run()).outcome()).isNotBlank();
         vm.cluster().node(owner).done("start", "count");
         kills++;
@@ -299,7 +304,7 @@ class MigrationKillTest {
 
     private static void killLinks(CountingVm vm) throws Exception {
         for (int node : List.of(1, 2, 3)) {
-            vm.await("a link", () -> !vm.cluster().processes(node, "LinkEntry").isEmpty());
+            await("a link").until(() -> !vm.cluster().processes(node, "LinkEntry").isEmpty());
             vm.cluster().processes(node, "LinkEntry").forEach(ProcessHandle::destroyForcibly);
         }
     }
@@ -368,9 +373,9 @@ class MigrationKillTest {
             }
             Process client = migrate.redirectError(errors.toFile()).start();
             // The target may reach its last steps after the command has ended.
-            vm.await(
-                    name,
-                    () -> Files.exists(reached) || !client.isAlive() && client.exitValue() != 0);
+            await(name)
+                    .until(() ->
+                            Files.exists(reached) || !client.isAlive() && client.exitValue() != 0);
             assertThat(reached).as(Files.readString(errors)).exists();
             return new Held(step, client, errors);
         }

@@ -2,6 +2,7 @@ package io.queztl.e2e.migration;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.migration.RunnerDescription;
@@ -171,7 +172,7 @@ class MigrationRefusalTest extends ClusterFixture {
         for (ProcessHandle old : cluster().processes(3, "daemon")) {
             old.destroy();
         }
-        cluster().await("the daemon's exit", () -> cluster().processes(3, "daemon").isEmpty());
+        await("the daemon's exit").until(() -> cluster().processes(3, "daemon").isEmpty());
         ProcessBuilder builder = node(3).builder("daemon").redirectErrorStream(true);
         builder.redirectOutput(cluster().checkpoints().resolve("daemon.txt").toFile());
         Path vms = Files.createDirectories(DataFolder.of(cluster().home(3)).resolve("vms"));
@@ -186,18 +187,12 @@ class MigrationRefusalTest extends ClusterFixture {
         builder.command().addAll(0, unshare);
         Process daemon = builder.start();
         try {
-            cluster()
-                    .await(
-                            "the daemon",
-                            () ->
-                                    !daemon.isAlive()
-                                            || node(1).run(
-                                                                    "migrate",
-                                                                    "--check",
-                                                                    "homeless",
-                                                                    "node3")
-                                                            .status()
-                                                    != 14);
+            await("the daemon")
+                    .until(() ->
+                            !daemon.isAlive()
+                                    || node(1).run("migrate", "--check", "homeless", "node3")
+                                                    .status()
+                                            != 14);
             assertRefused(4, "too little disk space in " + vms, "homeless", "node3");
         } finally {
             daemon.destroy();

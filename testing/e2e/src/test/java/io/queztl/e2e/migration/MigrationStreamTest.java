@@ -7,6 +7,7 @@ import com.sun.management.ThreadMXBean;
 import io.queztl.e2e.support.Launcher;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.random.Seeds;
 import io.queztl.vmm.builder.Outcome;
 import io.queztl.vmm.builder.VirtualMachine;
 import io.queztl.vmm.config.DiskConfig;
@@ -148,20 +149,18 @@ class MigrationStreamTest extends CountingGuestFixture {
 
     @Test
     void damagedStreams_causeNoCrash_andTakeBoundedMemory() throws Exception {
-        fuzz(1, 150);
+        fuzz(150);
     }
 
     @Test
     @LongTest
     @Timeout(3600)
     void manyDamagedStreams_causeNoCrash_andTakeBoundedMemory() throws Exception {
-        fuzz(System.nanoTime(), Integer.getInteger("queztl.test.streams", 10_000));
+        fuzz(Integer.getInteger("queztl.test.streams", 10_000));
     }
 
-    private void fuzz(long usualSeed, int count) throws Exception {
-        long seed = Long.getLong("queztl.seed", usualSeed);
-        System.out.println("damaged streams: replay with -Dqueztl.seed=" + seed);
-        Random random = new Random(seed);
+    private void fuzz(int count) throws Exception {
+        Random random = new Random(Seeds.seed("MigrationStreamTest"));
         List<List<byte[]>> originals = List.of(frames(stored()), frames(record(true)));
         originals.forEach(frames -> addHotCode(frames, random));
         ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();

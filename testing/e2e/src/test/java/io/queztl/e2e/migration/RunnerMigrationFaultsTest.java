@@ -2,6 +2,7 @@ package io.queztl.e2e.migration;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.VmExit;
 import io.queztl.api.cluster.MigrationOptions;
@@ -89,7 +90,7 @@ class RunnerMigrationFaultsTest extends TwoHostsFixture {
         a.hold("source-go-sent");
         migration = migration(a, b).start();
         ProcessHandle source = a.reached("source-go-sent");
-        MigrationHost.await("the arrival", () -> b.node.store().find("vm") != null);
+        await("the arrival").until(() -> b.node.store().find("vm") != null);
         source.destroyForcibly();
         assertThat(migration.await().phase()).isEqualTo(Phase.UNDECIDED);
         assertThat(migration.conclude()).isSameAs(b);
@@ -150,8 +151,7 @@ class RunnerMigrationFaultsTest extends TwoHostsFixture {
                     .startsWith("cannot migrate VM 'vm'")
                     .contains("no space left")
                     .hasLineCount(1);
-            MigrationHost.await(
-                    "the copy's deletion", () -> !Files.exists(small.resolve("own.img")));
+            await("the copy's deletion").until(() -> !Files.exists(small.resolve("own.img")));
             assertThat(migration.conclude()).isSameAs(a);
             a.assertCounting("vm");
         } finally {

@@ -2,6 +2,7 @@ package io.queztl.e2e.migration;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.StopOptions;
 import io.queztl.api.VmDefinition;
@@ -63,7 +64,7 @@ class RunnerMigrationTest extends TwoHostsFixture {
                 COUNT);
         a.exec("vm", "echo kept >/file");
         a.node.call("vm", new Operation.Limit("net=7M"));
-        MigrationHost.await("health", () -> "healthy".equals(a.node.get("vm").health()));
+        await("health").until(() -> "healthy".equals(a.node.get("vm").health()));
         VmInfo before = a.node.get("vm");
         Operation.LimitState limits = a.node.call("vm", new Operation.Limit(null));
         FutureTask<VmExit> waiting = new FutureTask<>(() -> a.node.await("vm"));
@@ -249,9 +250,8 @@ class RunnerMigrationTest extends TwoHostsFixture {
         b.node.call("vm", new Operation.Resume());
         b.assertCounting("vm");
         b.cli.run("exec", "vm", "reboot", "-f");
-        MigrationHost.await(
-                "the reboot",
-                () -> b.cli.run("exec", "vm", "test", "!", "-e", "/before").status() == 0);
+        await("the reboot")
+                .until(() -> b.cli.run("exec", "vm", "test", "!", "-e", "/before").status() == 0);
     }
 
     @Test
@@ -270,14 +270,14 @@ class RunnerMigrationTest extends TwoHostsFixture {
             ManualMigration migration = migration(a, b).start();
             migration.await();
             StoredVm left = Objects.requireNonNull(a.node.store().folder(id));
-            MigrationHost.await("the source's exit", () -> !left.running());
+            await("the source's exit").until(() -> !left.running());
             assertThat(b.endpoint.settle(id, migration.id)).isTrue();
 
             ProcessHandle.of(Objects.requireNonNull(b.node.get("vm").pid()))
                     .orElseThrow()
                     .destroyForcibly();
 
-            MigrationHost.await("the restart", () -> b.events(id).contains("start"));
+            await("the restart").until(() -> b.events(id).contains("start"));
             assertThat(left.running()).isFalse();
             assertThat(a.events(id)).containsExactly("start");
             assertThat(errors).isEmpty();

@@ -1,6 +1,7 @@
 package io.queztl.e2e.migration;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.StopOptions;
 import io.queztl.api.VmInfo;
@@ -74,7 +75,7 @@ class SameNodeMigrationTest extends TwoHostsFixture {
         a.cli.refused(12, "is migrating", "migrate", "vm");
         migrate.destroyForcibly().waitFor();
         a.release("source-pre-copy");
-        MigrationHost.await("the migration", () -> a.events(id).contains("migrate"));
+        await("the migration").until(() -> a.events(id).contains("migrate"));
 
         a.cli.done("migrate", "--post-copy", "vm");
 

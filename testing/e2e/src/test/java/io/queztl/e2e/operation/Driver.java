@@ -2,6 +2,7 @@ package io.queztl.e2e.operation;
 
 import io.queztl.api.access.Role;
 import io.queztl.e2e.support.Launcher;
+import io.queztl.limits.Evidence;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -55,7 +56,15 @@ final class Driver {
         List<Launcher> hosts =
                 IntStream.rangeClosed(1, scenario.hosts()).mapToObj(launchers).toList();
         try (Site site = Site.start(hosts, scenario.places())) {
-            return new Driver(site, patience).run(scenario, fatal);
+            Outcome outcome = null;
+            try {
+                outcome = new Driver(site, patience).run(scenario, fatal);
+                return outcome;
+            } finally {
+                if (outcome == null || !outcome.findings().isEmpty()) {
+                    site.keepEvidence();
+                }
+            }
         }
     }
 
@@ -66,6 +75,13 @@ final class Driver {
         }
         for (List<Action> round : scenario.rounds()) {
             perform(round);
+            round.stream()
+                    .filter(performed::containsKey)
+                    .forEach(each ->
+                            Evidence.note(
+                                    "seed %d: %s -> %s"
+                                            .formatted(
+                                                    scenario.seed(), each, performed.get(each))));
             observe(round);
             for (Violation each : model.violations) {
                 findings.putIfAbsent(

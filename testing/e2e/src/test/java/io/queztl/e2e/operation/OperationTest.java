@@ -2,7 +2,8 @@ package io.queztl.e2e.operation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.testkit.LongTest;
+import io.queztl.e2e.support.AtOnce;
+import io.queztl.testkit.Soak;
 import io.queztl.testkit.random.Seeds;
 import java.time.Duration;
 import java.time.Instant;
@@ -10,8 +11,6 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Operates Queztl at random; docs/inside/operation.md describes the method and the properties. */
 class OperationTest {
@@ -20,16 +19,26 @@ class OperationTest {
         Site.require();
     }
 
-    /** A folder with power cuts, a cluster that loses hosts, and restic that hangs. */
-    @ParameterizedTest
-    @ValueSource(longs = {129, 132, 163})
-    void fixedSeeds_breakNoPromise(long seed) throws Exception {
-        assertThat(Search.ofCheckout().check(seed).performed()).hasSizeGreaterThan(20);
+    /**
+     * A folder with power cuts, a cluster that loses hosts, and restic that hangs. They mostly
+     * wait, and each has a site of its own, so they run at the same time.
+     */
+    @Test
+    void fixedSeeds_breakNoPromise() throws Exception {
+        long[] seeds = {129, 132, 163};
+        Search search = Search.ofCheckout();
+        AtOnce.run(
+                seeds.length,
+                seeds.length,
+                index ->
+                        assertThat(search.check(seeds[index]).performed())
+                                .as("the steps of seed %d", seeds[index])
+                                .hasSizeGreaterThan(20));
     }
 
     /** Runs one seed after another. */
     @Test
-    @LongTest
+    @Soak
     @Timeout(value = 24, unit = TimeUnit.HOURS)
     void newSeeds_breakNoPromise() throws Exception {
         Search search = Search.ofCheckout();

@@ -87,7 +87,7 @@ record Search(Launcher launcher, Duration patience) {
                 finding.actions().stream()
                         .map(each -> "" + each.number())
                         .collect(Collectors.joining(","));
-        text.append("repeat it with: ./dev e2e 'OperationTest#newSeeds*' -Dqueztl.seed=");
+        text.append("repeat it with: ./dev soak OperationTest -Dqueztl.seed=");
         text.append(scenario.seed());
         return text + " -D%s=%s%n".formatted(STEPS, steps);
     }

@@ -9,6 +9,7 @@ import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.SuiteGuest;
 import io.queztl.e2e.support.TinyKernel;
 import io.queztl.e2e.support.Tool;
+import io.queztl.limits.Evidence;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -76,6 +77,7 @@ final class Site implements AutoCloseable {
             site.install(launchers, places);
             return site;
         } catch (Exception | Error e) {
+            site.keepEvidence();
             site.close();
             throw e;
         }
@@ -183,6 +185,13 @@ final class Site implements AutoCloseable {
                 Files.deleteIfExists(lock);
             }
         }
+    }
+
+    /** Copies the hosts' logs and other small files out of the namespaces, which end with them. */
+    void keepEvidence() throws IOException, InterruptedException {
+        shell(
+                "find n?/log n?/data/queztl -type f -size -4M -exec cp --parents -t %s {} + || true",
+                Evidence.newFolder());
     }
 
     @Override

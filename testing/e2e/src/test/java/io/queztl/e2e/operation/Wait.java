@@ -1,11 +1,16 @@
 package io.queztl.e2e.operation;
 
+import static org.awaitility.Awaitility.await;
+
 import java.io.IOException;
 import java.time.Duration;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.awaitility.core.ConditionTimeoutException;
 
-/** Waits with a limit. */
+/** Waits whose end is a finding, and no failure of the test. */
 final class Wait {
-    private static final Duration POLL = Duration.ofMillis(200);
+    /** Each pause is longer by this, since a poll may run a program such as restic. */
+    private static final Duration STEP = Duration.ofMillis(20);
 
     private Wait() {}
 
@@ -15,16 +20,18 @@ final class Wait {
     }
 
     /** Returns whether a condition has come true in time. It is tested at least once. */
-    static boolean until(Duration limit, Condition condition)
-            throws IOException, InterruptedException {
-        long begun = System.nanoTime();
-        while (!condition.holds()) {
-            Duration waited = Duration.ofNanos(System.nanoTime() - begun);
-            if (waited.compareTo(limit) >= 0) {
-                return false;
-            }
-            Thread.sleep(POLL.plus(waited.dividedBy(10)));
+    static boolean until(Duration limit, Condition condition) {
+        AtomicBoolean held = new AtomicBoolean();
+        try {
+            await().atMost(limit)
+                    .pollInterval((count, _) -> STEP.multipliedBy(count))
+                    .until(() -> {
+                        held.set(condition.holds());
+                        return held.get();
+                    });
+        } catch (ConditionTimeoutException e) {
+            // The last test counts, even if it has ended after the limit.
         }
-        return true;
+        return held.get();
     }
 }

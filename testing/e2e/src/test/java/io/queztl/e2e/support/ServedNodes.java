@@ -1,11 +1,14 @@
 package io.queztl.e2e.support;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.cluster.NodeInfo;
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
+import io.queztl.limits.Evidence;
+import io.queztl.limits.Subnets;
 import io.queztl.linux.DurableFiles;
 import io.queztl.node.LocalNode;
 import java.io.IOException;
@@ -13,13 +16,10 @@ import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
-import java.util.concurrent.Callable;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -35,16 +35,10 @@ public final class ServedNodes implements AutoCloseable {
     public static final String COUNTER =
             "n=0; while :; do n=$((n + 1)); echo number $n; sleep 0.2; done";
 
-    private static final Duration PATIENCE =
-            Duration.ofSeconds(Integer.getInteger("queztl.test.patience", 300));
     private static final int PROBES = 7440;
 
-    private final Path folder = Files.createTempDirectory(Path.of("/tmp"), "qs");
-    private final String subnet =
-            "127.%d.%d."
-                    .formatted(
-                            ThreadLocalRandom.current().nextInt(100, 250),
-                            ThreadLocalRandom.current().nextInt(250));
+    private final Path folder = Evidence.newFolder();
+    private final String subnet = Subnets.reserve();
     private final Map<String, String> addresses = new TreeMap<>();
     private final Map<String, Process> processes = new TreeMap<>();
     private int starts;
@@ -91,7 +85,7 @@ public final class ServedNodes implements AutoCloseable {
     public void stop(String... nodes) throws Exception {
         Stream.of(nodes).map(this::process).forEach(Process::destroy);
         for (String node : nodes) {
-            await("the end of " + node, () -> !process(node).isAlive());
+            await("the end of " + node).until(() -> !process(node).isAlive());
             assertThat(process(node).exitValue()).as(log(node)).isZero();
             OwnFolders.endProcesses(folder.resolve(node)); // as the end of a container does
         }
@@ -121,7 +115,7 @@ public final class ServedNodes implements AutoCloseable {
 
     public void awaitReady(String... nodes) throws Exception {
         for (String node : nodes) {
-            await(node + " to be ready", () -> probe(node, "/readyz"));
+            await(node + " to be ready").until(() -> probe(node, "/readyz"));
         }
     }
 
@@ -135,9 +129,8 @@ public final class ServedNodes implements AutoCloseable {
     /** Waits until a node has a quorum, and sees exactly these nodes, all ready for VMs. */
     public void awaitMembers(String node, String... members) throws Exception {
         awaitReady(members);
-        await(
-                node + " to see " + List.of(members),
-                () -> {
+        await(node + " to see " + List.of(members))
+                .until(() -> {
                     ClusterStatus status = status(node);
                     return status.quorum()
                             && status.nodes().stream().allMatch(n -> n.reachable() && !n.drained())
@@ -151,20 +144,6 @@ public final class ServedNodes implements AutoCloseable {
     /** Returns the output of a node's last start. */
     public String log(String node) throws IOException {
         return Files.readString(folder.resolve(node + ".log"));
-    }
-
-    public void await(String what, Callable<Boolean> condition) throws Exception {
-        long end = System.nanoTime() + PATIENCE.toNanos();
-        while (!condition.call()) {
-            if (System.nanoTime() - end > 0) {
-                StringBuilder logs = new StringBuilder();
-                for (String node : processes.keySet()) {
-                    logs.append("\n").append(node).append(":\n").append(log(node));
-                }
-                throw new AssertionError("timed out waiting for " + what + logs);
-            }
-            Thread.sleep(100);
-        }
     }
 
     /** Returns how far the {@link #COUNTER} has got, and checks that it has never started over. */
@@ -182,7 +161,6 @@ public final class ServedNodes implements AutoCloseable {
     @Override
     public void close() {
         processes.values().forEach(process -> process.destroyForcibly().onExit().join());
-        processes.keySet().forEach(this::destroy);
-        FileTrees.deleteQuietly(folder);
+        processes.keySet().forEach(node -> OwnFolders.endProcesses(folder.resolve(node)));
     }
 }
