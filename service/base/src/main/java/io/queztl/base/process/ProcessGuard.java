@@ -4,13 +4,14 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 
 /**
  * Terminates a host program when its owner closes the guard, when the JVM exits, or when its file
  * system is full, in which case apt would hang forever.
  */
 public final class ProcessGuard implements AutoCloseable {
-    private static final int PROBE_MILLIS = 5000;
+    private static final Duration PROBE_INTERVAL = Duration.ofSeconds(5);
     private static final int PROBE_BYTES = 64 << 10;
 
     private final Process process;
@@ -26,11 +27,15 @@ public final class ProcessGuard implements AutoCloseable {
      * @param folder where the program writes
      */
     public ProcessGuard(Process process, String name, Path folder) {
+        this(process, name, folder, PROBE_INTERVAL);
+    }
+
+    ProcessGuard(Process process, String name, Path folder, Duration probeInterval) {
         this.process = process;
         this.folder = folder;
         stopper = new Thread(process::destroy, "queztl-%s-stop".formatted(name));
         Runtime.getRuntime().addShutdownHook(stopper);
-        watch = Thread.ofVirtual().start(this::watch);
+        watch = Thread.ofVirtual().start(() -> watch(probeInterval));
     }
 
     /** Whether the program was terminated because its file system is full. */
@@ -38,10 +43,10 @@ public final class ProcessGuard implements AutoCloseable {
         return full;
     }
 
-    private void watch() {
+    private void watch(Duration probeInterval) {
         try {
             for (int failures = 0; failures < 2; failures = hasSpace() ? 0 : failures + 1) {
-                Thread.sleep(PROBE_MILLIS);
+                Thread.sleep(probeInterval);
             }
             full = true;
             process.descendants()

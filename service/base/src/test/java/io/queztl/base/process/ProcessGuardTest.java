@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -18,7 +19,11 @@ class ProcessGuardTest {
     @TempDir Path folder = Path.of("");
 
     private static int run(String... command) throws Exception {
-        return new ProcessBuilder(command).redirectErrorStream(true).start().waitFor();
+        return new ProcessBuilder(command)
+                .redirectErrorStream(true)
+                .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+                .start()
+                .waitFor();
     }
 
     @Test
@@ -37,7 +42,8 @@ class ProcessGuardTest {
                 // It is full.
             }
             Process program = new ProcessBuilder("sleep", "1000").start();
-            try (ProcessGuard guard = new ProcessGuard(program, "test", folder)) {
+            try (ProcessGuard guard =
+                    new ProcessGuard(program, "test", folder, Duration.ofMillis(10))) {
                 assertThat(program.waitFor()).isNotZero();
                 assertThat(guard.full()).isTrue();
             }
