@@ -9,6 +9,7 @@
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-linux</artifactId></dependency>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-machine</artifactId></dependency>
     <dependency><groupId>org.assertj</groupId><artifactId>assertj-core</artifactId></dependency>
+    <dependency><groupId>org.awaitility</groupId><artifactId>awaitility</artifactId></dependency>
     <dependency><groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter</artifactId></dependency>
   </dependencies>
 </project>

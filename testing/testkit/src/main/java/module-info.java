@@ -6,6 +6,7 @@ module io.queztl.testkit {
     requires static transitive org.jspecify;
     requires transitive io.queztl.machine;
     requires org.assertj.core;
+    requires org.awaitility;
     requires org.junit.jupiter.api;
 
     exports io.queztl.testkit;

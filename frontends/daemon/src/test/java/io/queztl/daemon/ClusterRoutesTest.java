@@ -1,6 +1,7 @@
 package io.queztl.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.cluster.GroupPolicy;
 import io.queztl.api.cluster.MigrationOptions;
@@ -125,9 +126,8 @@ class ClusterRoutesTest {
         String body =
                 "{'node':'a','postCopy':true,'lingerSeconds':3,'bytesPerSecond':9,'shared':['v']}";
         assertThat(send("POST", "/v1/vms/web/migrate", body)).startsWith("202");
-        while (!get("/v1/tasks/1").contains("'phase':'pre-copy','sentBytes':10")) {
-            Thread.sleep(10);
-        }
+        await("progress")
+                .until(() -> get("/v1/tasks/1").contains("'phase':'pre-copy','sentBytes':10"));
         cluster.outcomes.add(true);
         assertThat(get("/v1/tasks/1?wait=200")).contains("'state':'done'", "'downtimeMicros':7000");
         assertThat(cluster.calls)

@@ -1,6 +1,7 @@
 package io.queztl.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
@@ -78,9 +79,7 @@ class ServiceLogTest {
         Thread follower = Thread.ofVirtual().start(() -> log.follow(node));
         String event = EVENT.formatted(Instant.now().plusSeconds(60));
         Files.writeString(journal, before + "\n" + event + "\n");
-        while (lines().size() < 2) {
-            Thread.sleep(10);
-        }
+        await("the event").until(() -> lines().size() >= 2);
         follower.interrupt();
         follower.join();
         assertThat(lines()).hasSize(2).endsWith(event.replace("}", ",\"level\":\"info\"}"));

@@ -1,13 +1,18 @@
 package io.queztl.testkit;
 
+import static org.awaitility.Awaitility.await;
+
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.InetAddress;
-import java.net.ServerSocket;
+import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.LinkedHashMap;
@@ -79,6 +84,11 @@ public final class TestCeph implements AutoCloseable {
     private final Map<String, Process> daemons = new LinkedHashMap<>();
     private final Thread hook = new Thread(this::kill);
 
+    /**
+     * Bound to the monitor's port but not listening, so Linux gives that port to no other socket.
+     */
+    private final Socket reservation = new Socket();
+
     private TestCeph(Path folder) {
         this.folder = folder;
     }
@@ -103,10 +113,9 @@ public final class TestCeph implements AutoCloseable {
 
     private void boot() throws IOException, InterruptedException {
         String fsid = UUID.randomUUID().toString();
-        String monitor;
-        try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            monitor = "[v2:127.0.0.1:%d]".formatted(free.getLocalPort());
-        }
+        reservation.setReuseAddress(true);
+        reservation.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+        String monitor = "[v2:127.0.0.1:%d]".formatted(reservation.getLocalPort());
         Files.writeString(conf(), CONFIGURATION.formatted(fsid, monitor, folder));
         Path all = folder.resolve("all.keyring");
         Files.writeString(
@@ -222,13 +231,10 @@ public final class TestCeph implements AutoCloseable {
             daemon("mgr", "a");
         }
         run("ceph", "osd", "pool", "set-quota", POOL, "max_bytes", full ? "1" : "0");
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(LIMIT_SECONDS);
-        while (run("ceph", "osd", "pool", "ls", "detail").contains("full_quota") != full) {
-            if (System.nanoTime() > deadline) {
-                throw new IOException("Ceph does not apply the quota" + logs());
-            }
-            Thread.sleep(1000);
-        }
+        await("Ceph applies the quota")
+                .atMost(Duration.ofSeconds(LIMIT_SECONDS))
+                .until(() ->
+                        run("ceph", "osd", "pool", "ls", "detail").contains("full_quota") == full);
     }
 
     private ProcessBuilder process(String... command) {
@@ -279,5 +285,10 @@ public final class TestCeph implements AutoCloseable {
     public void close() {
         kill();
         Runtime.getRuntime().removeShutdownHook(hook);
+        try {
+            reservation.close();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 }

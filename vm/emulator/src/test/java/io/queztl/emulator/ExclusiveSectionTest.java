@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.cpu.ExclusiveSection;
 import io.queztl.machine.cpu.VcpuExit;
+import io.queztl.testkit.random.Seeds;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -36,8 +37,7 @@ class ExclusiveSectionTest {
 
     @Test
     void sections_ofManyVcpus_areAlone() throws Exception {
-        long seed = System.nanoTime();
-        System.out.println("seed " + seed);
+        long seed = Seeds.seed("ExclusiveSectionTest");
         try (TestVcpus vm = new TestVcpus(VCPUS)) {
             AtomicIntegerArray running = new AtomicIntegerArray(VCPUS);
             List<Callable<Long>> all = new ArrayList<>();

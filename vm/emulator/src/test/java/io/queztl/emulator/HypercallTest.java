@@ -1,10 +1,10 @@
 package io.queztl.emulator;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.emulator.cpu.Cpu;
 import io.queztl.machine.cpu.VcpuExit;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -81,9 +81,7 @@ class HypercallTest {
                                 LockSupport.park(this);
                             }
                         });
-        while (thread.getState() != Thread.State.WAITING) {
-            TimeUnit.MILLISECONDS.sleep(1);
-        }
+        await("a parked vCPU").until(() -> thread.getState() == Thread.State.WAITING);
         assertThat(call(KICK)).isZero();
         thread.join();
     }

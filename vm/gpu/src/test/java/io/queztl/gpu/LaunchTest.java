@@ -4,6 +4,7 @@ import static io.queztl.gpu.spirv.Opcode.*;
 import static java.lang.foreign.ValueLayout.JAVA_INT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.gpu.device.Argument;
 import io.queztl.gpu.device.GpuException;
@@ -138,9 +139,7 @@ class LaunchTest {
                     device.launch(
                             device.simulator.load(module, device.memory), NdRange.of(1024, 32));
             CompletableFuture<Long> run = CompletableFuture.supplyAsync(() -> launch.run(0));
-            while (words(device, 1)[0] == 0 && !run.isDone()) {
-                Thread.yield();
-            }
+            await("the kernel's start").until(() -> words(device, 1)[0] != 0 || run.isDone());
             launch.stop();
             assertThat(run.orTimeout(60, TimeUnit.SECONDS).join()).isZero();
         });

@@ -1,6 +1,7 @@
 package io.queztl.kvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.linux.DeviceFile;
 import io.queztl.machine.cpu.TimeStampCounter;
@@ -64,9 +65,9 @@ class GuestTimeTest {
     private static void run(ProbeGuest guest, int millis) throws InterruptedException {
         long before = guest.memory.read64(TICKS);
         Thread thread = Thread.ofPlatform().daemon().start(() -> guest.first().run());
-        do {
-            Thread.sleep(millis);
-        } while (thread.isAlive() && guest.memory.read64(TICKS) == before);
+        await("a tick")
+                .pollDelay(Duration.ofMillis(millis))
+                .until(() -> !thread.isAlive() || guest.memory.read64(TICKS) != before);
         guest.first().kick();
         thread.join();
     }

@@ -1,9 +1,9 @@
 package io.queztl.linux;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -20,10 +20,11 @@ class ThreadSignalTest {
                             result.complete(LibcFunction.ofInt("poll").once(0, 0, -1));
                         });
         // It may not be in the call yet.
-        while (!result.isDone()) {
-            signal.get().send();
-            TimeUnit.MILLISECONDS.sleep(1);
-        }
+        await("the interrupted call")
+                .until(() -> {
+                    signal.get().send();
+                    return result.isDone();
+                });
         assertThat(result.get()).isEqualTo(-LinuxException.EINTR);
         waiting.join();
         signal.get().send(); // to nobody

@@ -9,6 +9,7 @@ import io.queztl.base.json.JsonObject;
 import io.queztl.devices.net.user.PortForward;
 import io.queztl.docker.TestEngine;
 import io.queztl.docker.http.DockerException;
+import io.queztl.limits.Ports;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.vmm.config.ShareConfig;
 import java.net.InetAddress;
@@ -18,6 +19,7 @@ import java.net.UnixDomainSocketAddress;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -133,14 +135,10 @@ class ContainerMountsTest {
         InetAddress loopback = InetAddress.getByName("127.0.0.1");
         try (ServerSocket busy = new ServerSocket(0, 1, loopback)) {
             PortRanges ranges = new PortRanges();
-            List<PortForward> range;
-            try (ServerSocket one = new ServerSocket(0, 1, loopback);
-                    ServerSocket two = new ServerSocket(0, 1, loopback)) {
-                range =
-                        List.of(busy, one, two).stream()
-                                .map(each -> PortForward.parse(each.getLocalPort() + ":80"))
-                                .toList();
-            }
+            List<PortForward> range =
+                    Stream.of(busy.getLocalPort(), Ports.reserve(), Ports.reserve())
+                            .map(port -> PortForward.parse(port + ":80"))
+                            .toList();
             assertThat(List.of(ranges.choose(range), ranges.choose(range), ranges.choose(range)))
                     .containsExactly(range.get(1), range.get(2), range.get(1));
         }

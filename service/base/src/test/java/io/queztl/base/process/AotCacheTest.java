@@ -1,6 +1,7 @@
 package io.queztl.base.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.base.files.Home;
 import java.nio.file.Files;
@@ -54,14 +55,10 @@ class AotCacheTest {
         System.setProperty("queztl.script", script.toString());
         AotCache.make(new Home(System.getenv()), 0, 0);
         AotCache.make(new Home(System.getenv()), 0, 0);
-        while (!Files.exists(said) || Files.size(said) == 0) {
-            Thread.sleep(10);
-        }
+        await("the training run").until(() -> Files.exists(said) && Files.size(said) > 0);
         assertThat(Files.readString(said)).endsWith(" run -m 128M --exec true\n").hasLineCount(1);
         // The folder of its own goes with it.
         Path runtime = Path.of(Files.readString(said).split(" ")[0]);
-        while (Files.exists(runtime)) {
-            Thread.sleep(10);
-        }
+        await("the deletion of its folder").until(() -> !Files.exists(runtime));
     }
 }

@@ -1,8 +1,8 @@
 package io.queztl.base.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -34,9 +34,7 @@ final class WindowSignalTest {
             size.set(i);
             Object _ = signal.getMethod("raise", signal).invoke(null, change);
         }
-        while (calls.get() <= CHANGES) {
-            TimeUnit.MILLISECONDS.sleep(1);
-        }
+        await("a call for each signal").until(() -> calls.get() > CHANGES);
         assertThat(told).hasValue(CHANGES);
         WindowSignal.onChange(() -> {});
     }

@@ -9,6 +9,7 @@ import io.queztl.images.tree.FileNode;
 import io.queztl.images.tree.FileTree;
 import io.queztl.images.tree.Spool;
 import io.queztl.images.tree.TarReader;
+import io.queztl.testkit.random.Seeds;
 import io.queztl.vmm.config.DiskConfig;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -83,7 +84,7 @@ class LayerDiffTest {
 
     @Test
     void layersOfRandomChanges_addUpToTheDisk() throws IOException {
-        long seed = new Random().nextLong();
+        long seed = Seeds.seed("LayerDiffTest");
         Random random = new Random(seed);
         try (Spool spool = Spool.in(folder, 16 << 20)) {
             FileTree tree = new FileTree(spool);

@@ -144,7 +144,7 @@ class HostilePeerTest extends LinkFixture {
                 tls.out().write(frame);
                 awaitEnd(tls);
             }
-            await(() -> log.stream().anyMatch(line -> line.contains("node 'n0' is down")));
+            maintainUntil(() -> log.stream().anyMatch(line -> line.contains("node 'n0' is down")));
             assertThat(log).noneMatch(line -> line.contains("timed out") || line.contains("\n"));
         }
     }

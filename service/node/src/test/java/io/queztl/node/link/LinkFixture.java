@@ -1,26 +1,26 @@
 package io.queztl.node.link;
 
+import static org.awaitility.Awaitility.await;
+
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.base.tls.Identity;
 import io.queztl.devices.net.Endpoint;
 import io.queztl.devices.net.NamedNetwork;
+import io.queztl.limits.Ports;
 import io.queztl.store.network.NetworkFolders;
 import io.queztl.store.network.NetworkPlan;
 import io.queztl.store.network.Reservation;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.AfterEach;
@@ -44,7 +44,6 @@ abstract class LinkFixture {
     long index = 1;
     double timeScale = 5;
     private final List<Endpoint> endpoints = new ArrayList<>();
-    private final Set<Integer> ports = new HashSet<>();
 
     private static NetworkInfo network(String digit, String name, String prefix) {
         return new NetworkInfo(
@@ -67,7 +66,7 @@ abstract class LinkFixture {
             nodes.put(
                     name(i),
                     new NetworkPlan.Node(
-                            new NodeAddress(host(i), freePort(host(i)) - 2),
+                            new NodeAddress(host(i), Ports.reserve() - 2),
                             keys.get(i).fingerprint(),
                             i));
         }
@@ -85,17 +84,6 @@ abstract class LinkFixture {
 
     static String host(int node) {
         return "127.0.0." + (11 + node);
-    }
-
-    /** Linux may offer a port again as long as its link has not bound it. */
-    final int freePort(String host) throws IOException {
-        while (true) {
-            try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.ofLiteral(host))) {
-                if (ports.add(socket.getLocalPort())) {
-                    return socket.getLocalPort();
-                }
-            }
-        }
     }
 
     final NetworkPlan.Node node(int node) {
@@ -146,7 +134,7 @@ abstract class LinkFixture {
 
     /** Waits until a datagram of one guest reaches another, and discards those that were sent. */
     final void awaitRoute(FakeGuest from, FakeGuest to) throws Exception {
-        await(() -> {
+        maintainUntil(() -> {
             from.send(to.address(), "probe");
             return !to.received.isEmpty();
         });
@@ -154,11 +142,15 @@ abstract class LinkFixture {
         while (!to.text().equals("last probe")) {}
     }
 
-    /** Waits for a condition while the links are maintained. */
-    final void await(Callable<Boolean> condition) throws Exception {
-        while (!condition.call()) {
-            links.values().forEach(Link::maintain);
-            Thread.sleep(5);
-        }
+    /** Waits for a condition, and maintains the links whenever it does not hold yet. */
+    final void maintainUntil(Callable<Boolean> condition) {
+        await().pollInterval(Duration.ofMillis(5))
+                .until(() -> {
+                    if (condition.call()) {
+                        return true;
+                    }
+                    links.values().forEach(Link::maintain);
+                    return false;
+                });
     }
 }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.queztl.devices.net.Endpoint;
 import io.queztl.devices.net.PortNetwork;
 import io.queztl.devices.net.Subnet;
+import io.queztl.limits.Ports;
 import io.queztl.store.network.NetworkPlan;
 import io.queztl.store.network.NetworkPlan.Phase;
 import io.queztl.store.network.Reservation;
@@ -42,7 +43,7 @@ class LinkGroupTest extends LinkFixture {
 
     @BeforeEach
     void createGroup() throws IOException {
-        port = freePort("0.0.0.0");
+        port = Ports.reserve();
         plan(0, 1, 2);
     }
 
@@ -76,7 +77,7 @@ class LinkGroupTest extends LinkFixture {
                                 Subnet.text(PortNetwork.VM),
                                 List.of()),
                         INSIDE);
-        await(() ->
+        maintainUntil(() ->
                 links.keySet().stream()
                         .allMatch(each -> guest.endpoint.reaches(PortNetwork.node(each))));
         return guest;
@@ -85,7 +86,7 @@ class LinkGroupTest extends LinkFixture {
     /** Sends a byte and waits for its echo, while the links are maintained. */
     private void echo(Socket client) throws Exception {
         client.getOutputStream().write(42);
-        await(() -> client.getInputStream().available() > 0);
+        maintainUntil(() -> client.getInputStream().available() > 0);
         assertThat(client.getInputStream().read()).isEqualTo(42);
     }
 
@@ -148,7 +149,7 @@ class LinkGroupTest extends LinkFixture {
                 assertThat(drained(0)).isEmpty();
             }
         }
-        await(() -> drained(0).contains(id(0).substring(0, 16)));
+        maintainUntil(() -> drained(0).contains(id(0).substring(0, 16)));
         old.endpoint.close();
         echo(host(2));
     }
@@ -168,7 +169,7 @@ class LinkGroupTest extends LinkFixture {
 
     /** Waits for a segment of the group, and returns its flags. */
     private int flags(FakeGuest client) throws Exception {
-        await(() -> !client.received.isEmpty());
+        maintainUntil(() -> !client.received.isEmpty());
         ByteBuffer segment = client.received.take();
         assertThat(segment.getInt(FakeGuest.IP + 12)).isEqualTo(ADDRESS);
         return segment.get(FakeGuest.IP + 33);
@@ -180,7 +181,7 @@ class LinkGroupTest extends LinkFixture {
         FakeGuest first = join(0, LAB, 2);
         FakeGuest watcher = join(2, LAB, 3);
         awaitRoute(first, watcher);
-        await(() -> first.endpoint.lookUp("web").equals(List.of(ADDRESS)));
+        maintainUntil(() -> first.endpoint.lookUp("web").equals(List.of(ADDRESS)));
         send(first, 4001, 1, ACK, "stray");
         assertThat(flags(first)).isEqualTo(RST);
         send(first, 4000, 100, SYN, "");
@@ -192,7 +193,8 @@ class LinkGroupTest extends LinkFixture {
                     guest(
                             Endpoint.standby(place(node, LAB), client.endpoint.state()),
                             first.address());
-            await(() -> next.endpoint.reaches(ADDRESS) && next.endpoint.reaches(watcher.address()));
+            maintainUntil(() ->
+                    next.endpoint.reaches(ADDRESS) && next.endpoint.reaches(watcher.address()));
             client.endpoint.handOver();
             next.endpoint.activate(client.endpoint.state());
             client = next;
@@ -202,7 +204,7 @@ class LinkGroupTest extends LinkFixture {
 
         groups.clear();
         apply(0, 1, 2);
-        await(() -> watcher.endpoint.lookUp("web").isEmpty());
+        maintainUntil(() -> watcher.endpoint.lookUp("web").isEmpty());
     }
 
     @Test

@@ -8,6 +8,7 @@ import io.queztl.devices.net.NamedNetwork;
 import io.queztl.devices.net.PortNetwork;
 import io.queztl.devices.net.RollCall;
 import io.queztl.devices.net.Subnet;
+import io.queztl.limits.Ports;
 import io.queztl.store.network.Reservation;
 import java.io.IOException;
 import java.net.DatagramPacket;
@@ -34,7 +35,7 @@ class LinkMigrationTest extends LinkFixture {
     private FakeGuest migrate(FakeGuest source, NamedNetwork target, int inside, Runnable downtime)
             throws Exception {
         FakeGuest next = guest(Endpoint.standby(target, source.endpoint.state()), inside);
-        await(() -> knowsAsMany(next.endpoint, source.endpoint));
+        maintainUntil(() -> knowsAsMany(next.endpoint, source.endpoint));
         source.endpoint.hold();
         downtime.run();
         source.endpoint.handOver();
@@ -86,7 +87,7 @@ class LinkMigrationTest extends LinkFixture {
                                 address,
                                 () -> LockSupport.parkNanos(20_000_000));
                 holders.add(next);
-                await(() -> next.received.size() > 100);
+                maintainUntil(() -> next.received.size() > 100);
             }
         } finally {
             done.set(true);
@@ -119,7 +120,7 @@ class LinkMigrationTest extends LinkFixture {
         assertThat(target.text()).isEqualTo("held");
         source.endpoint.awaitClosed();
         assertThat(source.received).isEmpty();
-        await(() -> RollCall.of(place(0, LAB).folder()).contains(target.endpoint.self()));
+        maintainUntil(() -> RollCall.of(place(0, LAB).folder()).contains(target.endpoint.self()));
         assertThatThrownBy(() -> join(0, LAB, 20)).hasMessageContaining("in use by another VM");
     }
 
@@ -166,7 +167,7 @@ class LinkMigrationTest extends LinkFixture {
                         INSIDE);
         for (int node = 0; node < 3; node++) {
             int gateway = PortNetwork.node(node);
-            await(() -> guest.endpoint.reaches(gateway));
+            maintainUntil(() -> guest.endpoint.reaches(gateway));
         }
         return guest;
     }
@@ -194,7 +195,7 @@ class LinkMigrationTest extends LinkFixture {
 
     @Test
     void publishedPorts_answerOnEveryNode_andSurviveMigrationsAndTheSourcesLink() throws Exception {
-        int port = freePort("0.0.0.0");
+        int port = Ports.reserve();
         FakeGuest guest =
                 publish(
                         new Reservation.Port(null, "0.0.0.0", port, FakeGuest.ECHO, false),
@@ -234,9 +235,8 @@ class LinkMigrationTest extends LinkFixture {
 
     @Test
     void portOfOneNode_isBoundThereAlone_onceItIsFree_andUntilItIsReleased() throws Exception {
-        int port;
-        try (ServerSocket other = new ServerSocket(0, 1, InetAddress.ofLiteral(host(1)))) {
-            port = other.getLocalPort();
+        int port = Ports.reserve();
+        try (ServerSocket _ = new ServerSocket(port, 1, InetAddress.ofLiteral(host(1)))) {
             publish(new Reservation.Port(name(1), host(1), port, FakeGuest.ECHO, false));
             links.values().forEach(Link::maintain);
             assertThat(log)
@@ -257,7 +257,7 @@ class LinkMigrationTest extends LinkFixture {
             FakeGuest guest =
                     publish(
                             new Reservation.Port(
-                                    name(0), host(0), freePort(host(0)), FakeGuest.ECHO, false));
+                                    name(0), host(0), Ports.reserve(), FakeGuest.ECHO, false));
             int port = service.getLocalPort();
             guest.send(
                     FakeGuest.segment(

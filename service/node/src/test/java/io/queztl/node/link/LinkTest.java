@@ -42,10 +42,10 @@ class LinkTest extends LinkFixture {
         assertThat(got.position(FakeGuest.IP)).isEqualTo(large.position(FakeGuest.IP));
 
         web.endpoint.rename("web", "shop");
-        await(() -> !client.endpoint.lookUp("shop").isEmpty());
+        maintainUntil(() -> !client.endpoint.lookUp("shop").isEmpty());
         assertThat(client.endpoint.lookUp("web")).isEmpty();
         web.endpoint.close();
-        await(() -> !client.endpoint.reaches(web.address()));
+        maintainUntil(() -> !client.endpoint.reaches(web.address()));
     }
 
     @Test
@@ -128,7 +128,7 @@ class LinkTest extends LinkFixture {
         awaitRoute(one, brief);
 
         stop(1);
-        await(() -> log.stream().anyMatch(line -> line.contains("node 'n1' is down")));
+        maintainUntil(() -> log.stream().anyMatch(line -> line.contains("node 'n1' is down")));
         brief.endpoint.close();
         // An address that is unknown would have its connections reset by the guest's gateway.
         assertThat(one.endpoint.lookUp("two")).containsExactly(two.address());
@@ -137,7 +137,7 @@ class LinkTest extends LinkFixture {
         apply(1);
         awaitRoute(one, two);
         awaitRoute(two, one);
-        await(() -> !one.endpoint.reaches(brief.address()));
+        maintainUntil(() -> !one.endpoint.reaches(brief.address()));
         awaitRoute(one, two);
     }
 
@@ -149,10 +149,10 @@ class LinkTest extends LinkFixture {
         awaitRoute(one, two);
         nodes.remove(name(0));
         apply(1);
-        await(() -> !two.endpoint.reaches(one.address()));
+        maintainUntil(() -> !two.endpoint.reaches(one.address()));
         one.send(two.address(), "late");
         FakeGuest local = join(1, LAB, 4);
-        await(() -> local.endpoint.reaches(two.address()));
+        maintainUntil(() -> local.endpoint.reaches(two.address()));
         local.send(two.address(), "end");
         assertThat(two.text()).isEqualTo("end");
     }

@@ -27,7 +27,7 @@ class ReleasedLinkTest extends LinkFixture {
                 released.connect(node(1).address().link(), Duration.ofMinutes(1))) {
             tls.out().write(Files.readAllBytes(RELEASE.resolve("link.bin")));
             assertThat(guest.text()).isEqualTo("hello");
-            await(() -> !guest.endpoint.lookUp("peer").isEmpty());
+            maintainUntil(() -> !guest.endpoint.lookUp("peer").isEmpty());
             assertThat(guest.endpoint.lookUp("peer")).containsExactly(Subnet.address("10.92.0.9"));
         }
     }

@@ -9,6 +9,7 @@ import io.queztl.base.files.Home;
 import io.queztl.base.tls.Identity;
 import io.queztl.base.tls.MutualTls;
 import io.queztl.base.tls.TlsConnection;
+import io.queztl.limits.Ports;
 import io.queztl.node.serve.PeerService.Standing;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -19,7 +20,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
@@ -28,8 +28,9 @@ class PeerPortTest {
     private static final Duration LIMIT = Duration.ofSeconds(60);
     private static final String SECRET = "the secret of this test's cluster";
 
-    private final String subnet =
-            "127.%d.77.".formatted(ThreadLocalRandom.current().nextInt(1, 250));
+    /** Nodes use fixed ports, so each test has its own addresses, named after a reserved port. */
+    private final String subnet = subnet(Ports.reserve());
+
     private final NodeAddress address = NodeAddress.parse(subnet + 1);
     private final Standing standing = new Standing("id", true, address);
     private final AtomicInteger calls = new AtomicInteger();
@@ -125,5 +126,9 @@ class PeerPortTest {
             socket.getOutputStream().write((header + "\r\n\r\n").getBytes(StandardCharsets.UTF_8));
             return new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         }
+    }
+
+    private static String subnet(int port) {
+        return "127.%d.%d.".formatted(port >> 8, port & 0xff);
     }
 }

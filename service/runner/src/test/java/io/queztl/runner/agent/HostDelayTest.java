@@ -1,6 +1,7 @@
 package io.queztl.runner.agent;
 
 import static org.assertj.core.api.Assumptions.assumeThat;
+import static org.awaitility.Awaitility.await;
 
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -26,9 +27,7 @@ final class HostDelayTest {
                                 }
                             }));
         }
-        while (HostDelay.nanos() == 0) {
-            Thread.sleep(10);
-        }
+        await("a delay").until(() -> HostDelay.nanos() != 0);
         over.set(true);
         for (Thread thread : busy) {
             thread.join();

@@ -7,6 +7,7 @@ import io.queztl.api.spec.Restart;
 import io.queztl.base.files.FileTrees;
 import io.queztl.linux.Sha256;
 import io.queztl.store.vm.VmMetadata;
+import io.queztl.testkit.random.Seeds;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -140,8 +141,7 @@ class FolderCopyTest {
 
     @Test
     void randomChanges_betweenBackupsAndRounds_areRestored() throws IOException {
-        long seed = System.nanoTime();
-        System.out.println("seed " + seed);
+        long seed = Seeds.seed("FolderCopyTest");
         Random random = new Random(seed);
         for (int i = 0; i < 15; i++) {
             change(random);

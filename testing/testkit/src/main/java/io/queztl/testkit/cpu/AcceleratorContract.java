@@ -1,6 +1,7 @@
 package io.queztl.testkit.cpu;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import io.queztl.linux.EventCounter;
@@ -88,7 +89,7 @@ public abstract class AcceleratorContract extends WrittenPagesContract {
         try (TestMachine m = new TestMachine(accelerator(), 1)) {
             m.start(0, COUNT);
             VcpuRunner runner = m.run(0);
-            await(() -> m.memory.read64(COUNTER) > 1000);
+            await().until(() -> m.memory.read64(COUNTER) > 1000);
             runner.close();
             assertThat(runner.end()).isNull();
         }
@@ -136,7 +137,7 @@ public abstract class AcceleratorContract extends WrittenPagesContract {
             for (int n = 1; n <= kicks(); n++) {
                 int wanted = n;
                 kickers.submit(() -> m.vcpu(0).kick()).get();
-                await(() -> ended.get() >= wanted || !runner.isAlive());
+                await().until(() -> ended.get() >= wanted || !runner.isAlive());
             }
             runner.join();
             enough.set(true);
@@ -174,7 +175,7 @@ public abstract class AcceleratorContract extends WrittenPagesContract {
     private static void goesOn(TestMachine from, TestMachine to) throws InterruptedException {
         long before = from.memory.read64(COUNTER);
         VcpuRunner runner = from.run(0);
-        await(() -> from.memory.read64(COUNTER) > before + 1000);
+        await().until(() -> from.memory.read64(COUNTER) > before + 1000);
         runner.close();
         CpuState state = from.vcpu(0).state();
         MemorySegment.copy(from.memory.ram(), 0, to.memory.ram(), 0, TestMachine.RAM);
@@ -190,7 +191,7 @@ public abstract class AcceleratorContract extends WrittenPagesContract {
         assertThat(restored.events()).isEqualTo(state.events());
         assertThat(restored.tsc().hertz()).isEqualTo(state.tsc().hertz());
         runner = to.run(0);
-        await(() -> to.memory.read64(COUNTER) > state.general().rax() + 1000);
+        await().until(() -> to.memory.read64(COUNTER) > state.general().rax() + 1000);
         runner.close();
     }
 
@@ -493,11 +494,13 @@ public abstract class AcceleratorContract extends WrittenPagesContract {
         try (TestMachine m = new TestMachine(accelerator(), 1)) {
             m.handler(0x40, COUNT_AND_END);
             m.start(0, WAIT);
-            for (int tries = 0; tries < 1000 && !m.vcpu(0).state().events().halted(); tries++) {
-                try (VcpuRunner _ = new VcpuRunner(m.vcpu(0))) {
-                    Thread.sleep(20);
-                }
-            }
+            await("HLT")
+                    .until(() -> {
+                        try (VcpuRunner _ = new VcpuRunner(m.vcpu(0))) {
+                            Thread.sleep(20);
+                        }
+                        return m.vcpu(0).state().events().halted();
+                    });
             CpuState state = m.vcpu(0).state();
             assertThat(state.events().halted()).isTrue();
             m.vcpu(0)
@@ -515,7 +518,7 @@ public abstract class AcceleratorContract extends WrittenPagesContract {
                                             false)));
             m.run(0);
             assertThat(m.cpus.apics().deliver(MESSAGES, 0x40)).isTrue();
-            await(() -> m.memory.read64(COUNTER) == 1);
+            await().until(() -> m.memory.read64(COUNTER) == 1);
         }
     }
 
@@ -534,15 +537,15 @@ public abstract class AcceleratorContract extends WrittenPagesContract {
             m.start(0, WAIT);
             m.run(0);
             // Messages are not accepted until the guest has enabled its APIC.
-            await(() -> m.cpus.apics().deliver(MESSAGES, 0x40));
+            await().until(() -> m.cpus.apics().deliver(MESSAGES, 0x40));
             for (int n = 1; n < 100; n++) {
                 int before = n;
-                await(() -> m.memory.read64(COUNTER) == before);
+                await().until(() -> m.memory.read64(COUNTER) == before);
                 assertThat(m.cpus.apics().deliver(MESSAGES, 0x40)).isTrue();
             }
-            await(() -> m.memory.read64(COUNTER) == 100);
+            await().until(() -> m.memory.read64(COUNTER) == 100);
             assertThat(m.cpus.apics().deliver(MESSAGES, 0xc050)).isTrue();
-            await(() -> {
+            await().until(() -> {
                 synchronized (ended) {
                     return !ended.isEmpty();
                 }
@@ -583,14 +586,14 @@ public abstract class AcceleratorContract extends WrittenPagesContract {
         m.handler(0x40, COUNT_AND_END);
         m.start(0, WAIT);
         VcpuRunner runner = m.run(0);
-        await(() -> m.cpus.apics().deliver(MESSAGES, 0x40));
+        await().until(() -> m.cpus.apics().deliver(MESSAGES, 0x40));
         // Often enough for an accelerator to learn a shorter way.
         for (int n = 1; n < 50; n++) {
             int before = n;
-            await(() -> m.memory.read64(COUNTER) == before);
+            await().until(() -> m.memory.read64(COUNTER) == before);
             assertThat(m.cpus.apics().deliver(MESSAGES, 0x40)).isTrue();
         }
-        await(() -> m.memory.read64(COUNTER) == 50);
+        await().until(() -> m.memory.read64(COUNTER) == 50);
         runner.close();
     }
 
@@ -604,7 +607,7 @@ public abstract class AcceleratorContract extends WrittenPagesContract {
         to.cpus.apics().restore(from.cpus.apics().state());
         assertThat(to.cpus.apics().state()).isEqualTo(from.cpus.apics().state());
         VcpuRunner runner = to.run(0);
-        await(() -> to.memory.read64(COUNTER) == before + 1);
+        await().until(() -> to.memory.read64(COUNTER) == before + 1);
         runner.close();
     }
 
@@ -634,11 +637,11 @@ public abstract class AcceleratorContract extends WrittenPagesContract {
                 int after = n;
                 high.set(true);
                 m.cpus.apics().externalChanged();
-                await(() -> m.memory.read64(OTHERS) == after);
+                await().until(() -> m.memory.read64(OTHERS) == after);
             }
             // The guest has programmed LINT1: it was interrupted behind that.
             m.cpus.apics().nmi();
-            await(() -> m.memory.read64(OTHERS) == 11);
+            await().until(() -> m.memory.read64(OTHERS) == 11);
         }
     }
 
@@ -657,7 +660,7 @@ public abstract class AcceleratorContract extends WrittenPagesContract {
             assertThat(m.vcpu(1).state().events().waitForSipi()).isTrue();
             m.run(1);
             m.run(0);
-            await(() -> m.memory.read16(0x7100) == 0x1234);
+            await().until(() -> m.memory.read16(0x7100) == 0x1234);
         }
     }
 }

@@ -1,6 +1,7 @@
 package io.queztl.testkit.cpu;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.machine.cpu.Accelerator;
 import io.queztl.machine.cpu.GeneralRegisters;
@@ -13,7 +14,6 @@ import java.lang.foreign.MemorySegment;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.BooleanSupplier;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
@@ -25,12 +25,6 @@ public abstract class WrittenPagesContract {
     /** Whether it may name a page as written that was only read, as the contract allows. */
     protected boolean takesReadForWritten() {
         return false;
-    }
-
-    static void await(BooleanSupplier condition) throws InterruptedException {
-        while (!condition.getAsBoolean()) {
-            Thread.sleep(1);
-        }
     }
 
     /**
@@ -94,7 +88,7 @@ public abstract class WrittenPagesContract {
             m.cpus.watchWrites(true);
             MemorySegment.copy(m.memory.ram(), 0, copy, 0, TestMachine.RAM);
             for (int round = 0; round < copyRounds(); round++) {
-                await(() -> {
+                await().until(() -> {
                     m.cpus.gatherWrites();
                     return copyDirty(m.memory, copy) > 0;
                 });

@@ -1,5 +1,7 @@
 package io.queztl.testkit.virtio;
 
+import static org.awaitility.Awaitility.await;
+
 import io.queztl.machine.bus.BusDevice;
 
 /**
@@ -68,9 +70,7 @@ public final class VirtioRegisters {
     /** Resets the device and waits until that is done. */
     public void reset() throws InterruptedException {
         status(0);
-        while (status() != 0) {
-            Thread.sleep(1);
-        }
+        await("the reset").until(() -> status() == 0);
     }
 
     /** The status field. */

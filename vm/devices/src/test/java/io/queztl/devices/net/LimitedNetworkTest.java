@@ -49,6 +49,8 @@ class LimitedNetworkTest {
         for (int waits = 0; waits < 100; ) {
             if (outside.receiver().deliver(packet())) {
                 taken++;
+                // The network waits in real time for what remains.
+                now += Math.max(0, in.waitNanos() - SECOND / 1000);
             } else {
                 waits++;
                 assertThat(outside.ready.tryAcquire(30, TimeUnit.SECONDS)).isTrue();

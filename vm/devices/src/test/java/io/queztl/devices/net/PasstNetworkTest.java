@@ -2,8 +2,10 @@ package io.queztl.devices.net;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.limits.Evidence;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
@@ -141,7 +143,7 @@ class PasstNetworkTest {
     void passt_answersDhcp() throws Exception {
         Prerequisites.require(
                 Files.isExecutable(Path.of("/usr/bin/passt")), "passt is not installed");
-        Path socket = Files.createTempDirectory(Path.of("/tmp"), "queztl-passt").resolve("s");
+        Path socket = Evidence.newFolder().resolve("s");
         // passt gives up its rights before it makes the socket.
         Path open =
                 Files.setPosixFilePermissions(
@@ -165,9 +167,7 @@ class PasstNetworkTest {
                         .redirectOutput(folder.resolve("log").toFile())
                         .start();
         try {
-            for (int i = 0; i < 200 && !Files.exists(socket) && passt.isAlive(); i++) {
-                Thread.sleep(20);
-            }
+            await("passt's socket").until(() -> Files.exists(socket) || !passt.isAlive());
             String log = Files.readString(folder.resolve("log"), StandardCharsets.UTF_8);
             assumeTrue(Files.exists(socket), "passt does not start here: " + log);
             try (OffloadingNetwork network = new OffloadingNetwork(PasstNetwork.connect(socket))) {
@@ -182,8 +182,6 @@ class PasstNetworkTest {
             }
         } finally {
             passt.destroyForcibly().waitFor();
-            Files.deleteIfExists(socket);
-            Files.delete(socket.getParent());
         }
     }
 

@@ -2,6 +2,7 @@ package io.queztl.devices.net;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.devices.net.NetworkBackend.Offloads;
 import io.queztl.testkit.random.Seeds;
@@ -54,14 +55,12 @@ class SwitchNetworkTest {
         awaitPeers(count - 1);
     }
 
-    private void awaitPeers(int count) throws InterruptedException {
-        for (int i = 0; i < 5_000; i++) {
-            if (ports.stream().allMatch(p -> p.peers() == count)) {
-                return;
-            }
-            Thread.sleep(2);
-        }
-        throw new AssertionError("peers " + ports.stream().map(SwitchNetwork::peers).toList());
+    private void awaitPeers(int count) {
+        await("peers")
+                .untilAsserted(() ->
+                        assertThat(ports)
+                                .map(SwitchNetwork::peers)
+                                .allMatch(peers -> peers == count));
     }
 
     private void send(int port, byte[] packet) {

@@ -10,6 +10,7 @@ import static io.queztl.devices.vfio.FakeDevice.POWER;
 import static io.queztl.devices.vfio.FakeDevice.TABLE;
 import static io.queztl.devices.vfio.HostDevice.CONFIG;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.devices.pci.PciConfigSpace;
 import io.queztl.devices.pci.PciDevice;
@@ -233,9 +234,7 @@ class AssignedDeviceTest {
         pci.writeConfig(MSIX + 2, 2, 0x8000);
         unmask(0);
         host.fire(Interrupt.MSIX, 2);
-        while (mmio.read(BASE + PENDING, 8) != 4) {
-            Thread.sleep(1);
-        }
+        await("the pending bit").until(() -> mmio.read(BASE + PENDING, 8) == 4);
         host.fire(Interrupt.MSIX, 0);
         assertThat(events.take()).isEqualTo("fee01000:100");
         unmask(2);
@@ -275,9 +274,7 @@ class AssignedDeviceTest {
         assertThat(forwarded.values()).containsExactly(0x55);
         host.fire(Interrupt.MSIX, 1);
         host.fire(Interrupt.MSIX, 0);
-        while (mmio.read(BASE + PENDING, 8) != 1) {
-            Thread.sleep(1);
-        }
+        await("the pending bit").until(() -> mmio.read(BASE + PENDING, 8) == 1);
         unmask(0);
         assertThat(events).containsExactly("fee01000:100");
         pci.writeConfig(MSIX + 2, 2, 0xc000);

@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -92,9 +93,7 @@ public abstract class VirtioDeviceContract extends VirtioDeviceFixture {
         exchange(VirtioFeatures.RING_RESET);
         int queue = requestQueue();
         registers.resetQueue(queue);
-        for (int i = 0; i < 10_000 && registers.isResetting(queue); i++) {
-            Thread.sleep(1);
-        }
+        Awaitility.await("the queue's reset").until(() -> !registers.isResetting(queue));
         assertThat(registers.isEnabled(queue)).as("queue_enable").isFalse();
         queues[queue].add(request());
         registers.notifyQueue(queue);
@@ -184,11 +183,8 @@ public abstract class VirtioDeviceContract extends VirtioDeviceFixture {
         awaitStatus(VirtioStatus.NEEDS_RESET);
     }
 
-    private void awaitStatus(int bit) throws InterruptedException {
-        for (int i = 0; i < 20_000 && (registers.status() & bit) == 0; i++) {
-            Thread.sleep(1);
-        }
-        assertThat(registers.status() & bit).isEqualTo(bit);
+    private void awaitStatus(int bit) {
+        Awaitility.await("status " + bit).until(() -> (registers.status() & bit) == bit);
     }
 
     @ParameterizedTest

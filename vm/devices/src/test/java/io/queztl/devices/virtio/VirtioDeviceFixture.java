@@ -8,7 +8,10 @@ import io.queztl.machine.irq.IrqLine;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.testkit.virtio.VirtioRegisters;
 import io.queztl.testkit.virtio.VirtqueueDriver;
+import java.util.Objects;
 import java.util.concurrent.Semaphore;
+import org.awaitility.Awaitility;
+import org.awaitility.core.ConditionTimeoutException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Timeout;
@@ -71,15 +74,14 @@ public abstract class VirtioDeviceFixture {
         registers.start();
     }
 
-    protected VirtqueueDriver.Used await(int queue) throws InterruptedException {
-        for (int i = 0; i < 20_000; i++) {
-            VirtqueueDriver.Used used = queues[queue].poll();
-            if (used != null) {
-                return used;
-            }
-            Thread.sleep(1);
+    protected VirtqueueDriver.Used await(int queue) {
+        try {
+            return Objects.requireNonNull(
+                    Awaitility.await().until(queues[queue]::poll, Objects::nonNull));
+        } catch (ConditionTimeoutException e) {
+            throw new AssertionError(
+                    "nothing came back; status " + registers.status() + ", " + device.lastError(),
+                    e);
         }
-        throw new AssertionError(
-                "nothing came back; status " + registers.status() + ", " + device.lastError());
     }
 }

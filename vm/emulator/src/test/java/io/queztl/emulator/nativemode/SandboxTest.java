@@ -3,6 +3,7 @@ package io.queztl.emulator.nativemode;
 import static java.lang.foreign.ValueLayout.JAVA_LONG;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.linux.Memfd;
@@ -19,7 +20,6 @@ import java.nio.file.Path;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
-import java.util.concurrent.Callable;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -66,7 +66,7 @@ class SandboxTest {
             long before = count();
             while (true) {
                 start();
-                await(() -> count() != before || isBlocked());
+                await().until(() -> count() != before || isBlocked());
                 if (count() != before) {
                     return;
                 }
@@ -88,7 +88,7 @@ class SandboxTest {
         /** Kicks the executor, and waits until it has taken the signal and reported again. */
         void kick() throws Exception {
             process.kick();
-            await(this::isBlocked);
+            await().until(this::isBlocked);
         }
 
         private boolean isBlocked() throws IOException {
@@ -124,12 +124,6 @@ class SandboxTest {
 
     private static ProcessHandle childSince(List<ProcessHandle> before) {
         return children().stream().filter(each -> !before.contains(each)).findAny().orElseThrow();
-    }
-
-    private static void await(Callable<Boolean> condition) throws Exception {
-        while (!condition.call()) {
-            Thread.sleep(1);
-        }
     }
 
     /** The standby runner forks after it has used native mode. */
@@ -185,11 +179,11 @@ class SandboxTest {
             while (guest.count() == 0) {
                 guest.process.registers.startAt(CODE, FLAGS);
                 guest.process.startPolled();
-                await(() -> guest.process.hasPosted() || guest.isBlocked());
+                await().until(() -> guest.process.hasPosted() || guest.isBlocked());
                 guest.process.block();
             }
             long count = guest.count();
-            await(guest::isBlocked);
+            await().until(guest::isBlocked);
             assertThat(guest.count()).isEqualTo(count);
         }
     }
@@ -258,7 +252,7 @@ class SandboxTest {
             ProcessHandle other = childSince(before);
             guest.startCounting();
             other.destroyForcibly();
-            await(() -> !other.isAlive());
+            await().until(() -> !other.isAlive());
             guest.process.await();
             assertThat(guest.process.registers.rip()).isBetween(CODE, CODE + LOOP.length);
             assertThatThrownBy(guest::runForEver).isInstanceOf(SandboxException.class);
@@ -269,7 +263,7 @@ class SandboxTest {
     void waitBeyondItsLimit_failsAndKillsTheProcess() throws Exception {
         try (Guest guest = new Guest(new Watchdog.Limits(1_000_000, Integer.MAX_VALUE, 1, 0))) {
             assertThatThrownBy(guest::runForEver).isInstanceOf(SandboxException.class);
-            await(() -> !guest.host.isAlive());
+            await().until(() -> !guest.host.isAlive());
         }
     }
 }

@@ -2,6 +2,7 @@ package io.queztl.emulator.system;
 
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.emulator.ExecutionMode;
 import io.queztl.emulator.cpu.Cpu;
@@ -46,11 +47,11 @@ final class BudgetTest {
                     .isBetween(1L, (long) BUDGET);
             assertThat(regions(g, "failed")).isZero();
 
-            for (int n = 0; n < 10_000 && classes.stream().anyMatch(c -> c.get() != null); n++) {
-                System.gc();
-                Thread.sleep(10);
-            }
-            assertThat(classes).as("classes of evicted regions").allMatch(c -> c.get() == null);
+            await("the classes of evicted regions are unloaded")
+                    .until(() -> {
+                        System.gc();
+                        return classes.stream().allMatch(c -> c.get() == null);
+                    });
         } finally {
             if (before == null) {
                 System.clearProperty(PROPERTY);

@@ -3,6 +3,7 @@ package io.queztl.emulator.system;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.emulator.ExecutionMode;
 import io.queztl.emulator.cpu.Cpu;
@@ -169,9 +170,7 @@ final class SightTest {
                 g.cpu.shared.sight.add(g.cpu);
                 Thread kick =
                         new Thread(() -> {
-                            while (profiler.profile(null).samples() < 10) {
-                                Thread.yield();
-                            }
+                            await("samples").until(() -> profiler.profile(null).samples() >= 10);
                             g.cpu.attend(Cpu.ATTENTION_KICK);
                         });
                 kick.start();

@@ -56,8 +56,7 @@ class CrashTest {
             value = ImageFormat.class,
             names = {"RAW", "QCOW2"})
     void killedWriter_losesNothingAcknowledged(ImageFormat format) throws Exception {
-        long seed = System.nanoTime();
-        System.out.println("seed " + seed);
+        long seed = Seeds.seed("CrashTest");
         Random random = new Random(seed);
         Path path = folder.resolve("disk");
         Images.create(path, format, 1 << 25, 4096, 3);

@@ -2,6 +2,7 @@ package io.queztl.images.disk;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
@@ -62,12 +63,8 @@ class NbdKitTest {
                         .redirectOutput(folder.resolve("nbdkit.log").toFile())
                         .start();
         servers.add(server);
-        while (!Files.exists(ready)) {
-            assertThat(server.isAlive())
-                    .as(Files.readString(folder.resolve("nbdkit.log")))
-                    .isTrue();
-            Thread.sleep(20);
-        }
+        await("nbdkit").until(() -> Files.exists(ready) || !server.isAlive());
+        assertThat(ready).as(Files.readString(folder.resolve("nbdkit.log"))).exists();
         return server;
     }
 

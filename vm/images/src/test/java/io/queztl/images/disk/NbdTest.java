@@ -2,8 +2,10 @@ package io.queztl.images.disk;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.testkit.Prerequisites;
+import io.queztl.testkit.random.Seeds;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.foreign.MemorySegment;
@@ -53,8 +55,7 @@ class NbdTest {
 
     @Test
     void clientAndServer_agreeWithModelAndQemuImg() throws Exception {
-        long seed = System.nanoTime();
-        System.out.println("seed " + seed);
+        long seed = Seeds.seed("NbdTest");
         Path path = folder.resolve("disk.qcow2");
         Path socket = folder.resolve("s");
         Images.createQcow2(path, SIZE, 65536, 3);
@@ -122,9 +123,7 @@ class NbdTest {
                         .inheritIO();
         Process server = builder.start();
         try {
-            while (!Files.exists(socket)) {
-                Thread.sleep(20);
-            }
+            await("qemu-nbd's socket").until(() -> Files.exists(socket));
             byte[] model = new byte[SIZE];
             try (DiskImage client = Images.openNbd("nbd+unix:///d?socket=" + socket, false)) {
                 work(client, model, 1);

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.queztl.limits.SecondCase;
 import io.queztl.linux.HostFile;
 import io.queztl.testkit.Prerequisites;
+import io.queztl.testkit.random.Seeds;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
@@ -168,8 +169,7 @@ class Qcow2ImageTest {
     @ParameterizedTest
     @CsvSource({"4096,3", "65536,3", "65536,2", "2097152,3"})
     void randomWork_equalsModelAndPassesQemuCheck(int cluster, int version) throws Exception {
-        long seed = System.nanoTime();
-        System.out.println("seed " + seed);
+        long seed = Seeds.seed("Qcow2ImageTest");
         Path path = folder.resolve("ours.qcow2");
         int size = 6_000_128;
         Images.createQcow2(path, size, cluster, version);
@@ -193,8 +193,7 @@ class Qcow2ImageTest {
     @SecondCase
     void imageOfQemu_isReadAndWritten(String options) throws Exception {
         Prerequisites.require(hasQemu(), "qemu-img is not installed");
-        long seed = System.nanoTime();
-        System.out.println("seed " + seed);
+        long seed = Seeds.seed("Qcow2ImageTest");
         byte[] model = new byte[5 << 20];
         Random random = new Random(seed);
         for (int at = 0; at < 3 << 20; at++) {
@@ -285,8 +284,7 @@ class Qcow2ImageTest {
     @Test
     @SecondCase
     void malformedImages_areRefusedOrGoOnWithoutOtherErrors() throws Exception {
-        long seed = System.nanoTime();
-        System.out.println("seed " + seed);
+        long seed = Seeds.seed("Qcow2ImageTest");
         Random random = new Random(seed);
         Path path = folder.resolve("seed.qcow2");
         Images.createQcow2(path, 1 << 20, 4096, 3);

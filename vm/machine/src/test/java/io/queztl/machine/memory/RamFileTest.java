@@ -115,7 +115,8 @@ class RamFileTest {
     /** A guest that writes and gives back pages at random, saved and restored again and again. */
     @Test
     void randomWrites_areAllThereAfterManyGenerations() throws IOException {
-        long seed = Long.getLong("queztl.seed", System.nanoTime());
+        // The testkit, which has Seeds, depends on this module.
+        long seed = Long.getLong("queztl.seed", 1);
         Random random = new Random(seed);
         byte[] expected = new byte[(int) BYTES];
         Backing backing = new Backing.Fresh();

@@ -1,6 +1,7 @@
 package io.queztl.machine.time;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
@@ -9,9 +10,7 @@ class VmClockTest {
     private final VmClock clock = new VmClock();
 
     private void awaitNanos(long nanos) {
-        while (clock.nanos() < nanos) {
-            Thread.onSpinWait();
-        }
+        await("the clock").until(() -> clock.nanos() >= nanos);
     }
 
     @Test

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.limits.SecondCase;
 import io.queztl.machine.state.Bytes;
+import io.queztl.testkit.random.Seeds;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -139,7 +140,7 @@ class StateFileTest {
     @Test
     @SecondCase
     void forgedFiles_areReadOrRefusedAndDoNothingElse() throws IOException {
-        long seed = Long.getLong("queztl.seed", System.nanoTime());
+        long seed = Seeds.seed("StateFileTest");
         Random random = new Random(seed);
         Path file = write(everything());
         byte[] good = Files.readAllBytes(file);

@@ -2,6 +2,7 @@ package io.queztl.vmm.vcpu;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.machine.cpu.VcpuExit;
 import io.queztl.machine.cpu.Watchpoint;
@@ -48,16 +49,14 @@ class VcpuThreadTest {
         assertThat(thread.state()).isEqualTo(VcpuThread.State.FINISHED);
     }
 
-    private void startRunning() throws InterruptedException {
+    private void startRunning() {
         thread.start();
         thread.resume();
         awaitRuns(1);
     }
 
-    private void awaitRuns(int count) throws InterruptedException {
-        while (vcpu.runs.get() < count) {
-            Thread.sleep(1);
-        }
+    private void awaitRuns(int count) {
+        await("runs").until(() -> vcpu.runs.get() >= count);
     }
 
     @Test

@@ -2,6 +2,7 @@ package io.queztl.devices.net.user;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.devices.net.Cidr;
 import io.queztl.devices.net.Endpoint;
@@ -78,13 +79,14 @@ class NamedNetworkTest {
     }
 
     /** Until each knows all others. */
-    private void awaitMembers() throws InterruptedException {
+    private void awaitMembers() {
         for (TestGuest each : guests) {
             for (TestGuest other : guests) {
                 int address = address(other).v4();
-                while (each != other && !each.network.networks().getFirst().reaches(address)) {
-                    Thread.sleep(1);
-                }
+                await("a route")
+                        .until(() ->
+                                each == other
+                                        || each.network.networks().getFirst().reaches(address));
             }
         }
     }
@@ -224,9 +226,7 @@ class NamedNetworkTest {
         assertThat(there.lookUp("db.lab")).containsExactly(address(db).v4());
         guests.remove(db);
         db.close();
-        while (!there.lookUp("db").isEmpty()) {
-            Thread.sleep(1);
-        }
+        await("the end of the name").until(() -> there.lookUp("db").isEmpty());
         assertThatThrownBy(() -> Endpoint.join(lab(), "10.89.7.2", List.of()))
                 .hasMessage(
                         "cannot join network 'lab': the address 10.89.7.2 is in use by another VM");
@@ -309,9 +309,7 @@ class NamedNetworkTest {
         ByteBuffer wrapped = plain.ip(address(plain), address(web), 253, bytes);
         wrapped.put(TestGuest.payload(address(web)), inner, inner.limit() - bytes, bytes);
         plain.send(wrapped);
-        while (endpoint(web).dropped() == 0) {
-            Thread.sleep(1);
-        }
+        await("a dropped packet").until(() -> endpoint(web).dropped() != 0);
         assertThat(endpoint(plain).dropped()).isOne();
 
         db.udp(ipv6(db), 1, ipv6(web), 5, text("six"));
@@ -331,9 +329,7 @@ class NamedNetworkTest {
         Endpoint standby = Endpoint.standby(dual("fd00:7::/64"), source.state());
         TestGuest target = guest(standby);
         sayHello(target, address(target));
-        while (!standby.reaches(ipv6(db))) {
-            Thread.sleep(1);
-        }
+        await("a route").until(() -> standby.reaches(ipv6(db)));
         source.hold();
         db.udp(ipv6(db), 1, ipv6(web), 5, text("held"));
         source.handOver();
@@ -420,9 +416,7 @@ class NamedNetworkTest {
         web.network.restore(saved);
         assertThat(web.network.state()).isEqualTo(saved);
         segment(db, web, 0x10, 900);
-        while (web.network.networks().getFirst().dropped() == 0) {
-            Thread.sleep(1);
-        }
+        await("a dropped segment").until(() -> web.network.networks().getFirst().dropped() != 0);
         web.network.receiverReady();
         // It is asked for the number that it expects, and tells that to nobody else.
         assertThat(heardFlags(web)).isEqualTo(0x02);

@@ -5,6 +5,7 @@ import static io.queztl.devices.net.user.TestGuest.GATEWAY;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.devices.net.Endpoint;
 import io.queztl.devices.net.Endpoints;
@@ -30,7 +31,6 @@ import java.util.Random;
 import java.util.concurrent.Callable;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -127,12 +127,6 @@ class NetworkMigrationTest {
         });
     }
 
-    private static void await(BooleanSupplier condition) throws InterruptedException {
-        while (!condition.getAsBoolean()) {
-            Thread.sleep(5);
-        }
-    }
-
     private static byte[] number(int n) {
         return ByteBuffer.allocate(4).putInt(n).array();
     }
@@ -215,7 +209,7 @@ class NetworkMigrationTest {
         Anchor newer = vm.migrate();
         first.exchange();
         second.exchange();
-        await(() -> older.flows().get() == 1 && newer.flows().get() == 1);
+        await().until(() -> older.flows().get() == 1 && newer.flows().get() == 1);
 
         second.finish();
         newer.awaitEnd();
@@ -352,7 +346,7 @@ class NetworkMigrationTest {
         UserNetwork first = vm.network().network();
         Anchor anchor = vm.migrate();
         old.exchange();
-        await(() -> first.published().isEmpty());
+        await().until(() -> first.published().isEmpty());
 
         assertThat(published(vm)).isEqualTo(port);
         Pair fresh = accept(vm, port);
@@ -396,16 +390,20 @@ class NetworkMigrationTest {
         echoThroughGuest(vm, known, port);
         UserNetwork first = vm.network().network();
         vm.migrate();
-        await(() -> first.published().isEmpty());
+        await().until(() -> first.published().isEmpty());
 
         echoThroughGuest(vm, known, port);
         assertThat(vm.network().network().statistics().udpFlows()).isZero();
         // The source's socket may still get a datagram until its selector has released it.
         DatagramSocket fresh = closing(new DatagramSocket(0, LOOPBACK));
-        while (vm.network().network().statistics().udpFlows() == 0) {
-            fresh.send(new DatagramPacket(number(7), 4, port));
-            Thread.sleep(5);
-        }
+        await("a flow at the target")
+                .until(() -> {
+                    boolean arrived = vm.network().network().statistics().udpFlows() != 0;
+                    if (!arrived) {
+                        fresh.send(new DatagramPacket(number(7), 4, port));
+                    }
+                    return arrived;
+                });
         echoThroughGuest(vm, fresh, port);
     }
 
@@ -481,7 +479,7 @@ class NetworkMigrationTest {
                 closing(new TestGuest(new UserNetwork(options, other, new Endpoints()), 1));
         IpAddress db = IpAddress.parse("10.89.0.7");
         IpAddress app = IpAddress.parse("10.89.0.8");
-        await(() -> own.reaches(app.v4()) && other.reaches(db.v4()));
+        await().until(() -> own.reaches(app.v4()) && other.reaches(db.v4()));
         IpAddress gateway = IpAddress.v4(network.gateway());
         vm.guest().udp(db, 1, gateway, 9, number(0));
         peer.udp(app, 1, gateway, 9, number(0));

@@ -2,12 +2,14 @@ package io.queztl.devices.net.user;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.devices.net.Endpoints;
 import io.queztl.devices.net.InternetChecksum;
 import io.queztl.devices.net.IpAddress;
 import io.queztl.devices.net.NetworkBackend;
 import io.queztl.devices.net.NetworkBackend.Offloads;
+import io.queztl.limits.Ports;
 import io.queztl.testkit.random.Seeds;
 import java.io.IOException;
 import java.net.DatagramPacket;
@@ -180,12 +182,11 @@ class UserNetworkTest {
             // The host has moved to another network.
             Files.writeString(conf, "nameserver 127.0.0.1\n");
             Files.setLastModifiedTime(conf, FileTime.fromMillis(1));
-            String domain = "";
-            while (!domain.equals("none")) {
-                Thread.sleep(100);
-                guest.udp(IpAddress.ANY_V4, 68, IpAddress.BROADCAST_V4, 67, dhcp(1, 0));
-                domain = option(guest.awaitIp(17), 119);
-            }
+            await("the new search list")
+                    .until(() -> {
+                        guest.udp(IpAddress.ANY_V4, 68, IpAddress.BROADCAST_V4, 67, dhcp(1, 0));
+                        return option(guest.awaitIp(17), 119).equals("none");
+                    });
         }
     }
 
@@ -417,10 +418,7 @@ class UserNetworkTest {
 
     @Test
     void udpToClosedPort_isUnreachable() throws Exception {
-        int port;
-        try (DatagramSocket s = new DatagramSocket(0, InetAddress.ofLiteral("127.0.0.1"))) {
-            port = s.getLocalPort();
-        }
+        int port = Ports.reserve();
         try (TestGuest guest = TestGuest.of(TestGuest.options("user,host-access"))) {
             guest.udp(TestGuest.ADDRESS, 4000, TestGuest.GATEWAY, port, new byte[4]);
             TestGuest.Ip p = guest.awaitIp(1);

@@ -2,12 +2,14 @@ package io.queztl.devices.net.user;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.abort;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.queztl.devices.net.InternetChecksum;
 import io.queztl.devices.net.IpAddress;
 import io.queztl.devices.net.NetworkBackend;
+import io.queztl.limits.Ports;
 import io.queztl.linux.Log;
 import io.queztl.testkit.random.Seeds;
 import java.io.ByteArrayOutputStream;
@@ -21,6 +23,7 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.SocketException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -76,11 +79,11 @@ class UserTcpTest {
         return TestGuest.options("user,host-access");
     }
 
-    private static void awaitConnections(TestGuest guest, int n) throws InterruptedException {
-        for (int i = 0; i < 200 && guest.network.statistics().connections() != n; i++) {
-            Thread.sleep(10);
-        }
-        assertThat(guest.network.statistics().connections()).isEqualTo(n);
+    private static void awaitConnections(TestGuest guest, int n) {
+        // A leaked connection also ends at last, by its timeout.
+        await().atMost(Duration.ofSeconds(10))
+                .untilAsserted(
+                        () -> assertThat(guest.network.statistics().connections()).isEqualTo(n));
     }
 
     @ParameterizedTest
@@ -328,10 +331,7 @@ class UserTcpTest {
 
     @Test
     void closedPort_isRefused() throws Exception {
-        int port;
-        try (ServerSocket s = new ServerSocket(0, 1, LOOPBACK)) {
-            port = s.getLocalPort();
-        }
+        int port = Ports.reserve();
         try (TestGuest guest = TestGuest.of(hostAccess())) {
             GuestTcp tcp = new GuestTcp(guest, TestGuest.ADDRESS, 40_000, TestGuest.GATEWAY, port);
             assertThat(tcp.connect()).isFalse();
@@ -415,10 +415,7 @@ class UserTcpTest {
         InetAddress v6 = InetAddress.ofLiteral("::1");
         assumeTrue(NetworkInterface.getByInetAddress(v6) != null, "this host has no ::1");
         List<String> warnings = new CopyOnWriteArrayList<>();
-        int port;
-        try (ServerSocket free = new ServerSocket(0, 1, LOOPBACK)) {
-            port = free.getLocalPort();
-        }
+        int port = Ports.reserve();
         Log.recordIn(warnings::add);
         try (ServerSocket _ = new ServerSocket(port, 1, v6);
                 TestGuest guest = TestGuest.of(TestGuest.options("user", port + ":80"))) {

@@ -10,6 +10,7 @@ import io.queztl.linux.FileStatus;
 import io.queztl.linux.HostFolder;
 import io.queztl.linux.HostFolder.Entry;
 import java.nio.file.Files;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 
 class FuseOwnersTest extends FuseFixture {
@@ -27,8 +28,9 @@ class FuseOwnersTest extends FuseFixture {
         try (Entry file = other.folder().find("file")) {
             for (int user = 1; user <= 100; user++) {
                 other.notes().change(file, user, null, null);
-                while (user % 25 == 1 && file.status().changedRecently()) {
-                    Thread.sleep(5);
+                if (user % 25 == 1) {
+                    Awaitility.await("an old change time")
+                            .until(() -> !file.status().changedRecently());
                 }
                 assertThat(owner(node)).isEqualTo(user);
                 assertThat(owner(node)).as("the second time").isEqualTo(user);
@@ -65,9 +67,8 @@ class FuseOwnersTest extends FuseFixture {
         Files.createSymbolicLink(shared.resolve("link"), shared.resolve("none"));
         for (String name : new String[] {"link", "file"}) {
             try (Entry file = share(false, false).folder().find(name)) {
-                while (file.status().changedRecently()) {
-                    Thread.sleep(5);
-                }
+                Awaitility.await("an old change time")
+                        .until(() -> !file.status().changedRecently());
                 FileStatus before = file.status();
                 int user = name.equals("link") ? 77 : 0;
                 ok(FuseLayout.SETATTR, lookUp(name), FuseLayout.SET_USER, new byte[72], user, 0, 0);

@@ -20,6 +20,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -168,13 +169,14 @@ class VirtioVsockTest extends VirtioDeviceContract {
     @Timeout(120)
     void worker_withNothingToDo_waits() throws Exception {
         connected();
-        while (Thread.getAllStackTraces().keySet().stream()
-                .anyMatch(each ->
-                        each.getName().equals("queztl-vsock")
-                                && each.getState() == Thread.State.RUNNABLE
-                                && Arrays.toString(each.getStackTrace()).contains("QueueWorker"))) {
-            Thread.sleep(10);
-        }
+        Awaitility.await("an idle worker")
+                .until(() ->
+                        Thread.getAllStackTraces().keySet().stream()
+                                .noneMatch(each ->
+                                        each.getName().equals("queztl-vsock")
+                                                && each.getState() == Thread.State.RUNNABLE
+                                                && Arrays.toString(each.getStackTrace())
+                                                        .contains("QueueWorker")));
         assertThat(queues[VsockLayout.TO_GUEST].poll()).isNull();
     }
 
