@@ -20,6 +20,10 @@ esac
 include=systemd-sysv,udev,dbus,linux-image-cloud-amd64,initramfs-tools,cloud-init,netplan.io
 include=$include,openssh-server,sudo,iproute2,ca-certificates,libnss-myhostname
 include=$include,cloud-guest-utils,e2fsprogs,busybox,opendoas,zstd
+dpkg_options='force-unsafe-io
+path-exclude=/usr/share/doc/*
+path-exclude=/usr/share/locale/*
+path-exclude=/usr/share/man/*/*'
 release=bookworm
 if [ "$layout" = trixie ]; then
     release=trixie
@@ -192,8 +196,7 @@ TABLE
         put "$disk" "$1/boot.ext4" $boot_sector
         rm -r "$1"/root/boot/*
     fi
-    mke2fs -q -t ext4 -L $label -d "$1/root" "$1/root.ext4" ${root_mib}M
-    put "$disk" "$1/root.ext4" $root_sector
+    mke2fs -q -F -t ext4 -L $label -E offset=$((root_sector * 512)) -d "$1/root" "$disk" ${root_mib}M
 }
 
 [ "$(id -u)" = 0 ] || fail "a cloud image is made by root alone: it holds files of other users"
@@ -201,7 +204,7 @@ need mmdebstrap sfdisk mke2fs mformat mmd mcopy grub-mkimage qemu-img
 mkdir -p "$cache"
 key=$(cksum <"$suites/cloud-image.sh" | cut -d " " -f 1)
 image=$cache/cloud-image.$layout.$key.qcow2
-tree=$cache/cloud-root.$(echo "$include" | cksum | cut -d " " -f 1)
+tree=$cache/cloud-root.$(echo "$include $dpkg_options" | cksum | cut -d " " -f 1)
 if [ ! -s "$image" ]; then
     rm -f "$cache/cloud-image.$layout".*
     work=$(mktemp -d "$cache/cloud-image.XXXXXX")
@@ -210,7 +213,7 @@ if [ ! -s "$image" ]; then
         source=$(bookworm)
         [ -n "$source" ] || fail "this host's apt has no source of Debian 12 (bookworm)"
         say "building a cloud image with mmdebstrap from $source"
-        mmdebstrap --variant=minbase --include="$include" $release "$work/root" \
+        mmdebstrap --variant=minbase --include="$include" --dpkgopt="$dpkg_options" $release "$work/root" \
             "deb $source $release main" >"$cache/cloud-image.log" 2>&1 ||
             fail "mmdebstrap failed; see $cache/cloud-image.log"
         mv "$work/root" "$tree"
