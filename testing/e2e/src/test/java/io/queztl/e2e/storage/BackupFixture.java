@@ -1,6 +1,7 @@
 package io.queztl.e2e.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.control.Operation;
 import io.queztl.base.files.CacheFolder;
@@ -12,6 +13,7 @@ import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
+import io.queztl.limits.Evidence;
 import io.queztl.limits.Ports;
 import io.queztl.node.LocalNode;
 import io.queztl.testkit.Prerequisites;
@@ -24,8 +26,6 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -51,7 +51,7 @@ abstract class BackupFixture {
     }
 
     private void useHost(Map<String, String> more) throws IOException {
-        Path own = Files.createTempDirectory(Path.of("/tmp"), "qb");
+        Path own = Files.createDirectory(Evidence.newFolder().resolve("h"));
         Map<String, String> variables = new HashMap<>(more);
         variables.putAll(
                 Map.of(
@@ -80,7 +80,9 @@ abstract class BackupFixture {
 
     /** Continues on a host with no kernel and no image. */
     void replaceHost() throws IOException {
-        loseHost();
+        OwnFolders.endProcesses(host.folder());
+        // No path leads to the lost files, but they remain as evidence.
+        Files.move(host.folder(), host.folder().resolveSibling("lost"));
         String aot = CacheFolder.of(new Home(System.getenv())).root().resolve("aot").toString();
         useHost(
                 Map.of(
@@ -90,14 +92,9 @@ abstract class BackupFixture {
                         System.getenv().getOrDefault("QUEZTL_AOT", aot)));
     }
 
-    private void loseHost() {
-        OwnFolders.endProcesses(host.folder());
-        FileTrees.deleteQuietly(host.folder());
-    }
-
     @AfterEach
     void end() {
-        loseHost();
+        OwnFolders.endProcesses(host.folder());
         if (s3 != null) {
             s3.destroyForcibly().onExit().join();
         }
@@ -118,6 +115,7 @@ abstract class BackupFixture {
                                 "serve",
                                 "s3",
                                 "--config=",
+                                "--dir-cache-time=0s",
                                 "--addr",
                                 address,
                                 "--auth-key",
@@ -126,8 +124,17 @@ abstract class BackupFixture {
                         .redirectErrorStream(true)
                         .redirectOutput(log.toFile())
                         .start();
-        await(() -> Files.readString(log).contains("http://" + address));
+        await("the S3 server").until(() -> Files.readString(log).contains("http://" + address));
         return "restic:s3:http://" + address + "/bucket";
+    }
+
+    /**
+     * Replaces the key of an empty restic repository by one with scrypt's N = 16. Restic's own
+     * costs half a second in each call.
+     */
+    static void useQuickKey(Path repository) throws Exception {
+        FileTrees.deleteQuietly(repository.resolve("keys"));
+        Tool.run("tar", "-xf", "fixtures/restic-quick-key.tar.gz", "-C", repository.toString());
     }
 
     /** Runs a command whose arguments have no spaces. */
@@ -146,13 +153,5 @@ abstract class BackupFixture {
     String smallImage() throws IOException {
         DataFolder.createPrivate(DataFolder.of(home));
         return CountingVm.storeImage(home);
-    }
-
-    static void await(Callable<Boolean> condition) throws Exception {
-        long end = System.nanoTime() + TimeUnit.MINUTES.toNanos(3);
-        while (!condition.call()) {
-            assertThat(end - System.nanoTime()).as("time left").isPositive();
-            Thread.sleep(100);
-        }
     }
 }

@@ -1,6 +1,7 @@
 package io.queztl.e2e.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.backup.BackupInfo;
 import io.queztl.api.backup.BackupPlace;
@@ -50,8 +51,8 @@ class BackupSoakTest extends BackupFixture {
         return Long.parseLong(shell("db", "psql -Atc '%s'".formatted(sql)));
     }
 
-    private void awaitServer() throws Exception {
-        await(() -> shell("db", "pg_isready || true").contains("accepting"));
+    private void awaitServer() {
+        await("PostgreSQL").until(() -> shell("db", "pg_isready || true").contains("accepting"));
     }
 
     @Test

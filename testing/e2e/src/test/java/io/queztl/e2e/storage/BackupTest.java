@@ -2,6 +2,7 @@ package io.queztl.e2e.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.StopOptions;
 import io.queztl.api.backup.BackupInfo;
@@ -66,12 +67,16 @@ class BackupTest extends BackupFixture {
     private void killDaemonAt(String step, String... command) throws Exception {
         Path hold = Files.createFile(folder.resolve("steps").resolve(step));
         Path reached = hold.resolveSibling(step + ".reached");
-        Process client = host.builder(command).start();
-        await(() -> Files.exists(reached) || !client.isAlive());
+        Path errors = folder.resolve(step + ".log");
+        Process client =
+                host.builder(command)
+                        .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+                        .redirectError(errors.toFile())
+                        .start();
+        await("the step").until(() -> Files.exists(reached) || !client.isAlive());
         ProcessHandle.of(Long.parseLong(Files.readString(reached))).orElseThrow().destroyForcibly();
-        assertThat(new String(client.getErrorStream().readAllBytes(), StandardCharsets.UTF_8))
-                .contains("queztl: ", "daemon");
         assertThat(client.waitFor()).isEqualTo(ErrorCode.UNAVAILABLE.exitStatus());
+        assertThat(errors).content().contains("queztl: ", "daemon");
         Files.delete(hold);
     }
 
@@ -102,6 +107,8 @@ class BackupTest extends BackupFixture {
     @Test
     void lostHost_isRestoredFromAFolderAndFromS3() throws Exception {
         String s3 = startS3();
+        Storages.of(home, InstantSource.system()).create(BackupPlace.parse(s3, home), () -> {});
+        useQuickKey(folder.resolve("s3/bucket"));
         node.volumes().createDisk("disk", Map.of("k", "v"), 32 << 20);
         node.volumes().create("folder", Map.of());
         node.networks().create(NetworkRequest.named("shop"));
@@ -113,7 +120,7 @@ class BackupTest extends BackupFixture {
 
         killDaemonAt("backup-frozen", "backup", "create", "db", "--to", place);
         int atKill = counts("db").getFirst();
-        await(() -> counts("db").getLast() > atKill + 1);
+        await("more writes").until(() -> counts("db").getLast() > atKill + 1);
 
         int written = counts("db").getLast();
         assertThat(queztl("backup ls -q --from %s", place)).hasLineCount(1);
@@ -197,7 +204,8 @@ class BackupTest extends BackupFixture {
                 "PUT",
                 "/v1/vms/db/backup-schedule",
                 body.formatted(",\"everySeconds\":3600,\"keep\":{\"last\":1}"));
-        await(() -> api.done("GET", "/v1/backup-schedules").get(0).has("succeeded"));
+        await("a scheduled backup")
+                .until(() -> api.done("GET", "/v1/backup-schedules").get(0).has("succeeded"));
         assertThat(api.ask("GET", "/metrics", null, Map.of()).body())
                 .containsPattern("queztl_backup_failed\\{.*vm=\"db\"} 0")
                 .containsPattern("queztl_backup_newest_age_seconds\\{.*vm=\"db\"} \\d");
@@ -207,7 +215,8 @@ class BackupTest extends BackupFixture {
                 body.formatted(",\"everySeconds\":60,\"keep\":{\"daily\":7}"));
         assertThat(node.backups().schedules(false).getFirst().keep())
                 .isEqualTo(new Retention(1, 7, 0, 0));
-        await(() -> api.done("GET", "/v1/backup-schedules").get(0).has("succeeded"));
+        await("a scheduled backup")
+                .until(() -> api.done("GET", "/v1/backup-schedules").get(0).has("succeeded"));
         api.checkSchema("BackupSchedule", api.done("GET", "/v1/backup-schedules").get(0));
         api.done("DELETE", "/v1/vms/db/backup-schedule");
 
@@ -252,6 +261,7 @@ class BackupTest extends BackupFixture {
         String restic = "restic:" + snapshots.getParent();
         createTwiceAtOnce(BackupPlace.parse(restic, home));
         assertThat(list(snapshots.resolveSibling("keys"))).hasSize(1);
+        useQuickKey(snapshots.getParent());
         String old = backUp(restic).name();
         List<Path> before = list(snapshots);
         backUp(restic);

@@ -2,6 +2,7 @@ package io.queztl.e2e.storage;
 
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.docker.ComposeFixture;
 import io.queztl.e2e.docker.DockerFixture;
@@ -53,7 +54,7 @@ class ComposeBackupTest extends BackupFixture {
                                 "MINIO_ROOT_PASSWORD", variable("AWS_SECRET_ACCESS_KEY")));
         builder.directory(folder.toFile()).redirectErrorStream(true);
         minio = builder.redirectOutput(log.toFile()).start();
-        await(() -> Files.readString(log).contains("API: http://" + address));
+        await("MinIO").until(() -> Files.readString(log).contains("API: http://" + address));
         return "restic:s3:http://" + address + "/backups";
     }
 
@@ -96,10 +97,11 @@ class ComposeBackupTest extends BackupFixture {
             assertThat(queztl("backup restore --project uploads --start --from %s", each).lines())
                     .containsExactly("uploads-db-1", "uploads-web-1", "uploads-worker-1");
 
-            await(() -> "healthy".equals(node.get("uploads-web-1").health()));
+            await("a healthy web server")
+                    .until(() -> "healthy".equals(node.get("uploads-web-1").health()));
             assertThat(page("/photo")).isEqualTo("photo");
             // The worker asks only once, so it has started after the database.
-            await(() -> page("/starts").lines().count() == 2);
+            await("the worker").until(() -> page("/starts").lines().count() == 2);
             assertThat(page("/starts").lines()).containsExactly("0 tables", "1 tables");
             exec("worker", "psql -Atc 'TABLE orders' >/uploads/orders");
             assertThat(page("/orders")).isEqualTo("tea");
