@@ -7,6 +7,7 @@ import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.SuiteGuest;
 import io.queztl.emulator.ExecutionMode;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.Soak;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -20,15 +21,14 @@ class CheckTest {
 
     @Test
     void severalCpus_areRefused() {
-        Queztl.Result result = Queztl.run("run", "--check", "-c", "2");
-        assertThat(result.status()).isEqualTo(2);
-        assertThat(result.err()).contains("--check needs a VM with one vCPU");
+        assertThat(Queztl.refused(2, "--check", "-c", "2"))
+                .contains("--check needs a VM with one vCPU");
     }
 
     /** Debian 12 up to multi-user and down again; regions are made early, so that all are. */
     @ParameterizedTest
     @CsvSource({"debian-rootfs, AUTO", "debian-i386, AUTO", "debian-rootfs, MIXED"})
-    @LongTest
+    @Soak
     @Timeout(5400)
     void debian_showsNoDifference(String system, ExecutionMode mode) throws Exception {
         assumeThat(System.getProperty("user.name")).as("debootstrap needs root").isEqualTo("root");

@@ -1,6 +1,7 @@
 package io.queztl.e2e.cpu;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.support.TinyKernel;
 import io.queztl.emulator.SoftwareAccelerator;
@@ -232,25 +233,19 @@ class GdbServerTest {
                 assertThat(vm.debugged()).isTrue();
                 assertThat(gdb.ask("D")).isEqualTo("OK");
             }
-            while (vm.debugged()) {
-                Thread.sleep(1);
-            }
+            await("the debugger's end").until(() -> !vm.debugged());
             assertThat(vm.paused()).isTrue();
             assertThat(vm.clock().paused()).isTrue();
             try (Debugger gdb = new Debugger(server.port())) {
                 assertThat(gdb.ask("?")).isEqualTo("T05thread:1;");
                 gdb.send("c");
-                while (vm.paused()) {
-                    Thread.sleep(1);
-                }
+                await("the VM resumes").until(() -> !vm.paused());
                 assertThat(vm.clock().paused()).isFalse();
                 gdb.out.write(3);
                 assertThat(gdb.receive()).isEqualTo("T02thread:1;");
                 assertThat(vm.clock().paused()).isTrue();
             }
-            while (vm.paused()) {
-                Thread.sleep(1);
-            }
+            await("the VM resumes").until(() -> !vm.paused());
             assertThat(vm.clock().paused()).isFalse();
         }
     }

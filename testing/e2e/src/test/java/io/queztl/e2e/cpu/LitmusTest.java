@@ -3,11 +3,11 @@ package io.queztl.e2e.cpu;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.e2e.cluster.TestCluster;
-import io.queztl.e2e.support.Modes;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.SuiteGuest;
 import io.queztl.emulator.ExecutionMode;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.Soak;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -30,14 +30,17 @@ class LitmusTest {
     private static final int MINUTES = 30;
     private static final List<String> QUIET = List.of("--append", "quiet");
 
-    static Stream<ExecutionMode> modes() {
-        return Modes.wanted();
-    }
-
     @ParameterizedTest
-    @MethodSource("modes")
+    @MethodSource("io.queztl.e2e.support.Modes#usual")
     void litmusTests_seeNothingThatTsoForbids(ExecutionMode mode) throws Exception {
         check(mode.toString(), QUIET, line -> Queztl.command(mode, line));
+    }
+
+    @Soak
+    @ParameterizedTest(allowZeroInvocations = true)
+    @MethodSource("io.queztl.e2e.support.Modes#unusual")
+    void otherModes_seeNothingThatTsoForbids(ExecutionMode mode) throws Exception {
+        litmusTests_seeNothingThatTsoForbids(mode);
     }
 
     @Test

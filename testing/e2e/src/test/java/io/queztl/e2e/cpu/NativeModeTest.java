@@ -1,14 +1,16 @@
 package io.queztl.e2e.cpu;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.base.process.ProcessText;
-import io.queztl.e2e.migration.MigrationHost;
 import io.queztl.e2e.support.GuestProgram;
 import io.queztl.e2e.support.OwnFolders;
+import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.linux.ChildProcesses;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.Soak;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
@@ -17,19 +19,15 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.io.TempDir;
 
 /** User code of real guests in sandboxed processes, through the launcher. */
 @Timeout(1800)
-class NativeModeTest {
+class NativeModeTest extends OwnFoldersFixture {
     private static final String PROPERTY = "queztl.cpu.native";
     private static final int CHECKS = 16;
     private static final int SECCOMP = 317, SIGSTOP = 19;
-
-    @TempDir Path folder = Path.of("");
 
     private OwnFolders cli(String mode, String... prefix) {
         List<String> launcher = new ArrayList<>(List.of(prefix));
@@ -37,17 +35,12 @@ class NativeModeTest {
         return new OwnFolders(folder, launcher);
     }
 
-    @AfterEach
-    void endProcesses() {
-        OwnFolders.endProcesses(folder);
-    }
-
     /** Starts the VM "vm", with the two programs in its /tmp. */
     private void start(OwnFolders cli, String command) throws Exception {
         cli.done(
                 "run", "-d", "--name", "vm", "-c", "2", "-m", "256M", "--agent", "--exec", command);
         for (String program : List.of("native-checks", "native-hostile")) {
-            cli.done("cp", GuestProgram.compile(program, folder).toString(), "vm:/tmp/");
+            own.done("cp", GuestProgram.compile(program, folder).toString(), "vm:/tmp/");
         }
     }
 
@@ -57,10 +50,10 @@ class NativeModeTest {
                 .allMatch(line -> line.startsWith("ok "));
     }
 
-    private static long counter(OwnFolders cli, String vm, String name) throws Exception {
+    private long counter(String vm, String name) throws Exception {
         Matcher value =
                 Pattern.compile("\"" + name + "\":(\\d+)")
-                        .matcher(cli.done("stats", "--json", vm).replaceAll("\\s", ""));
+                        .matcher(own.done("stats", "--json", vm).replaceAll("\\s", ""));
         assertThat(value.find()).isTrue();
         return Long.parseLong(value.group(1));
     }
@@ -95,7 +88,7 @@ class NativeModeTest {
     }
 
     /** A lost kick shows only where the vCPU's thread is preempted, so a quiet host gets load. */
-    @LongTest
+    @Soak
     @Test
     @Timeout(7200)
     void hostileProgram200TimesOnABusyHost_neverFreezesTheVm() throws Exception {
@@ -109,7 +102,7 @@ class NativeModeTest {
                 load.add(cli.builder().command("sh", "-c", "while :; do :; done").start());
             }
             for (int rounds = 5; rounds <= 200; rounds += 5) {
-                hostileBesideChecks(cli, 47, 5);
+                hostileBesideChecks(47, 5);
                 System.out.println(rounds + " of 200 rounds have passed");
             }
         } finally {
@@ -117,11 +110,11 @@ class NativeModeTest {
         }
     }
 
-    private static void hostileBesideChecks(OwnFolders cli, int step, int rounds) throws Exception {
+    private void hostileBesideChecks(int step, int rounds) throws Exception {
         String round =
                 "/tmp/native-checks >/tmp/out & /tmp/native-hostile %d; wait; cat /tmp/out; echo;"
                         .formatted(step);
-        String outputs = cli.done("exec", "vm", "sh", "-c", round.repeat(rounds));
+        String outputs = own.done("exec", "vm", "sh", "-c", round.repeat(rounds));
         assertThat(outputs.split("\n\n", 0))
                 .hasSize(rounds)
                 .allSatisfy(output -> {
@@ -134,8 +127,8 @@ class NativeModeTest {
         Queztl.requireNativeMode();
         OwnFolders cli = cli("polled");
         start(cli, "sleep 9999");
-        hostileBesideChecks(cli, step, 1);
-        assertThat(counter(cli, "vm", "stretches")).isPositive();
+        hostileBesideChecks(step, 1);
+        assertThat(counter("vm", "stretches")).isPositive();
 
         List<ProcessHandle> processes = sandboxedProcesses();
         assertThat(processes)
@@ -143,14 +136,14 @@ class NativeModeTest {
                 .allMatch(each -> status(each).contains("NoNewPrivs:\t1"));
         // Processes that stop answering, and that vanish, while the guest is idle.
         processes.forEach(each -> ChildProcesses.signal((int) each.pid(), SIGSTOP));
-        assertThat(cli.done("exec", "vm", "echo", "stopped")).isEqualTo("stopped\n");
+        assertThat(own.done("exec", "vm", "echo", "stopped")).isEqualTo("stopped\n");
         sandboxedProcesses().forEach(ProcessHandle::destroyForcibly);
-        assertAllChecksPass(cli.done("exec", "vm", "/tmp/native-checks"));
+        assertAllChecksPass(own.done("exec", "vm", "/tmp/native-checks"));
 
         List<ProcessHandle> last = sandboxedProcesses();
         OwnFolders.endProcesses(folder);
-        MigrationHost.await(
-                "the end of the sandboxes", () -> last.stream().allMatch(NativeModeTest::hasEnded));
+        await("the end of the sandboxes")
+                .until(() -> last.stream().allMatch(NativeModeTest::hasEnded));
     }
 
     private static boolean hasEnded(ProcessHandle process) {
@@ -164,19 +157,19 @@ class NativeModeTest {
         start(
                 cli,
                 "until [ -e /tmp/native-hostile ]; do sleep 0.1; done; /tmp/native-checks count");
-        awaitNativeRounds(cli, "vm");
-        stopAndContinueTheRunner(cli);
-        cli.done("snapshot", "vm", "busy");
-        awaitNativeRounds(cli, "vm");
-        cli.done("stop", "--force", "vm");
+        awaitNativeRounds("vm");
+        stopAndContinueTheRunner();
+        own.done("snapshot", "vm", "busy");
+        awaitNativeRounds("vm");
+        own.done("stop", "--force", "vm");
         cli.done("restore", "-d", "--name", "restored", "busy");
-        awaitNativeRounds(cli, "restored");
-        assertThat(counter(cli, "restored", "stored")).as("regions from the first VM").isPositive();
+        awaitNativeRounds("restored");
+        assertThat(counter("restored", "stored")).as("regions from the first VM").isPositive();
     }
 
     /** A program that never enters its kernel stops with the runner, and all resume with it. */
-    private void stopAndContinueTheRunner(OwnFolders cli) throws Exception {
-        cli.done(
+    private void stopAndContinueTheRunner() throws Exception {
+        own.done(
                 "exec",
                 "vm",
                 "sh",
@@ -186,9 +179,8 @@ class NativeModeTest {
         for (int round = 0; round < 4; round++) {
             ChildProcesses.signal(runner, SIGSTOP);
             try {
-                MigrationHost.await(
-                        "idle sandboxes",
-                        () -> {
+                await("idle sandboxes")
+                        .until(() -> {
                             long before = sandboxNanos();
                             Thread.sleep(300);
                             return sandboxNanos() == before;
@@ -198,8 +190,8 @@ class NativeModeTest {
             }
             Thread.sleep(100);
         }
-        cli.done("exec", "vm", "sh", "-c", "kill $(cat /tmp/pid)");
-        awaitNativeRounds(cli, "vm");
+        own.done("exec", "vm", "sh", "-c", "kill $(cat /tmp/pid)");
+        awaitNativeRounds("vm");
     }
 
     private long sandboxNanos() {
@@ -209,15 +201,13 @@ class NativeModeTest {
     }
 
     /** Waits until the guest has run natively for some of its checked rounds. */
-    private static void awaitNativeRounds(OwnFolders cli, String vm) throws Exception {
-        long stretches = counter(cli, vm, "stretches");
-        MigrationHost.await(
-                "native stretches", () -> counter(cli, vm, "stretches") > stretches + 50);
-        long rounds = cli.done("logs", vm).lines().count();
-        MigrationHost.await(
-                "more rounds",
-                () -> {
-                    String log = cli.done("logs", vm);
+    private void awaitNativeRounds(String vm) throws Exception {
+        long stretches = counter(vm, "stretches");
+        await("native stretches").until(() -> counter(vm, "stretches") > stretches + 50);
+        long rounds = own.done("logs", vm).lines().count();
+        await("more rounds")
+                .until(() -> {
+                    String log = own.done("logs", vm);
                     assertThat(log).doesNotContain("FAILED");
                     return log.lines().count() > rounds + 1;
                 });

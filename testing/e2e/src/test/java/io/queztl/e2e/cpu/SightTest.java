@@ -49,10 +49,8 @@ class SightTest {
     }
 
     private static void assertRefused(String message, String... options) {
-        String[] all = Stream.concat(Stream.of("run"), Stream.of(options)).toArray(String[]::new);
-        Queztl.Result result = Queztl.run(all);
-        assertThat(result.err()).contains(message);
-        assertThat(result.status()).isEqualTo(2);
+
+        assertThat(Queztl.refused(2, options)).contains(message);
     }
 
     @Test

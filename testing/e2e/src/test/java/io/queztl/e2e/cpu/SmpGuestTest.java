@@ -3,6 +3,7 @@ package io.queztl.e2e.cpu;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.e2e.support.Queztl;
+import io.queztl.limits.Evidence;
 import io.queztl.testkit.LongTest;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -10,6 +11,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -37,6 +39,7 @@ class SmpGuestTest {
             """;
 
     @Test
+    @Tag("kernel")
     void exec_fourCpus_useParavirtualSpinLocks() {
         Queztl.Result result =
                 Queztl.run(
@@ -61,7 +64,7 @@ class SmpGuestTest {
                 new ProcessBuilder(
                                 Queztl.command("run", "-c", "4", "--exec", "echo idle; sleep 3600"))
                         .redirectInput(Path.of("/dev/null").toFile())
-                        .redirectError(ProcessBuilder.Redirect.DISCARD)
+                        .redirectError(Evidence.newFolder().resolve("errors").toFile())
                         .start();
         try (BufferedReader out = vm.inputReader(StandardCharsets.UTF_8)) {
             await(out, "idle");

@@ -7,6 +7,7 @@ import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.SuiteGuest;
 import io.queztl.emulator.ExecutionMode;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.Soak;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.ArrayList;
@@ -77,15 +78,30 @@ class SuitesTest {
         }
     }
 
-    static Stream<Arguments> suitesAndModes() {
-        return Stream.of(Suite.values())
-                .flatMap(suite -> Modes.wanted().map(mode -> Arguments.of(suite, mode)));
+    private static Stream<Arguments> suitesIn(Stream<ExecutionMode> modes) {
+        return modes.flatMap(
+                mode -> Stream.of(Suite.values()).map(suite -> Arguments.of(suite, mode)));
+    }
+
+    static Stream<Arguments> usualModes() {
+        return suitesIn(Modes.usual());
+    }
+
+    static Stream<Arguments> otherModes() {
+        return suitesIn(Modes.unusual());
     }
 
     @ParameterizedTest
-    @MethodSource("suitesAndModes")
+    @MethodSource("usualModes")
     void suite_inTheGuest_failsOnlyAsKnown(Suite suite, ExecutionMode mode) throws Exception {
         check(suite, mode.toString(), line -> Queztl.command(mode, line));
+    }
+
+    @Soak
+    @ParameterizedTest(allowZeroInvocations = true)
+    @MethodSource("otherModes")
+    void suite_inAnotherMode_failsOnlyAsKnown(Suite suite, ExecutionMode mode) throws Exception {
+        suite_inTheGuest_failsOnlyAsKnown(suite, mode);
     }
 
     @ParameterizedTest

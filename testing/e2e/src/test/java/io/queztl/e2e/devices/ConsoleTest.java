@@ -1,8 +1,10 @@
 package io.queztl.e2e.devices;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.base.process.ShellText;
+import io.queztl.e2e.support.DirectCli;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.TerminalSession;
 import java.io.ByteArrayInputStream;
@@ -41,9 +43,7 @@ class ConsoleTest {
 
     private SocketChannel connect(String port) throws Exception {
         Path path = folder.resolve(port);
-        while (!Files.exists(path)) {
-            Thread.sleep(20);
-        }
+        await("the port's socket").until(() -> Files.exists(path));
         SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX);
         boolean connected = channel.connect(UnixDomainSocketAddress.of(path));
         assertThat(connected).isTrue();
@@ -130,23 +130,18 @@ class ConsoleTest {
 
     @Test
     void virtioConsole_followsTheTerminalsSize() throws Exception {
-        String look = "stty size; read x; stty size; poweroff -f";
+        String look = "stty size; until stty size | grep 44; do sleep 0.1; done; poweroff -f";
         String script =
                 "stty rows 33 cols 111\n"
                         + "(until [ -e go ]; do sleep 0.1; done;"
-                        + " stty rows 44 cols 122 </dev/tty; touch done) &\n"
+                        + " stty rows 44 cols 122 </dev/tty) &\n"
                         + ShellText.quoted(
                                 Queztl.command("run", "--console", "virtio", "--exec", look));
         Process process = TerminalSession.start(folder, script);
         try {
             TerminalSession.await(process, "33 111");
             Files.createFile(folder.resolve("go"));
-            while (!Files.exists(folder.resolve("done"))) {
-                Thread.sleep(20);
-            }
-            Thread.sleep(500);
-            process.getOutputStream().write('\r');
-            process.getOutputStream().flush();
+
             TerminalSession.await(process, "44 122");
         } finally {
             process.destroyForcibly();
@@ -155,9 +150,9 @@ class ConsoleTest {
 
     @Test
     void options_thatMakeNoSense_areRefused() {
-        assertThat(Queztl.run("run", "--console", "x").err()).contains("'serial' or 'virtio'");
-        assertThat(Queztl.run("run", "--port", "x").err()).contains("NAME=SOCKET");
-        assertThat(Queztl.run("run", "--port", "a b=x").err()).contains("letters, digits");
+        assertThat(DirectCli.usageError("--console", "x")).contains("'serial' or 'virtio'");
+        assertThat(DirectCli.usageError("--port", "x")).contains("NAME=SOCKET");
+        assertThat(DirectCli.usageError("--port", "a b=x")).contains("letters, digits");
         assertThat(Queztl.run("run", "--port", "a=/nowhere/x", "--exec", "true").status())
                 .isEqualTo(4);
         assertThat(Queztl.run("run", "--port", "a=x", "--port", "a=y").status()).isEqualTo(2);

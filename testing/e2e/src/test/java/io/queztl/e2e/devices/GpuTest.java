@@ -1,6 +1,7 @@
 package io.queztl.e2e.devices;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.Gpu;
 import io.queztl.Vm;
@@ -9,6 +10,7 @@ import io.queztl.e2e.migration.MigrationHost;
 import io.queztl.e2e.migration.TwoHostsFixture;
 import io.queztl.e2e.support.DebianVm;
 import io.queztl.e2e.support.Journey;
+import io.queztl.e2e.support.Tool;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
 import java.net.URI;
@@ -35,20 +37,11 @@ public class GpuTest extends TwoHostsFixture {
                 Files.exists(LIBRARIES.resolve("libOpenCL.so")),
                 "ocl-icd-opencl-dev is not installed");
         Path files = Files.createDirectory(folder.resolve("p"));
-        Process gcc =
-                new ProcessBuilder(
-                                "gcc",
-                                "-O2",
-                                "-o",
-                                files + "/compute",
-                                "suites/compute.c",
-                                "-lOpenCL")
-                        .inheritIO()
-                        .start();
+        Tool.run("gcc", "-O2", "-o", files + "/compute", "suites/compute.c", "-lOpenCL");
         for (String name : List.of("ld-linux-x86-64.so.2", "libc.so.6", "libOpenCL.so.1")) {
             Files.copy(LIBRARIES.resolve(name), files.resolve(name));
         }
-        assertThat(gcc.waitFor()).isZero();
+
         return files;
     }
 
@@ -62,9 +55,8 @@ public class GpuTest extends TwoHostsFixture {
 
     private static void awaitRound(MigrationHost host, String vm) throws Exception {
         String before = host.exec(vm, "cat /out");
-        MigrationHost.await(
-                "another round",
-                () -> {
+        await("another round")
+                .until(() -> {
                     String now = host.exec(vm, "cat /out");
                     assertThat(now).doesNotContain("failed");
                     return now.endsWith("right\n") && !now.equals(before);
@@ -73,8 +65,8 @@ public class GpuTest extends TwoHostsFixture {
 
     private static void assertFinishes(MigrationHost host, String vm) throws Exception {
         host.exec(vm, ": >/stop");
-        MigrationHost.await(
-                "the end", () -> host.exec(vm, "cat /out").matches("(?s).*(all right|failed).*"));
+        await("the end")
+                .until(() -> host.exec(vm, "cat /out").matches("(?s).*(all right|failed).*"));
         assertThat(host.exec(vm, "cat /out"))
                 .startsWith("Queztl GPU simulator\n")
                 .endsWith("all right\n");

@@ -1,7 +1,7 @@
 package io.queztl.e2e.devices;
 
-import static io.queztl.e2e.migration.MigrationHost.await;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
 import io.queztl.Vm;
@@ -80,9 +80,8 @@ class ScreenTest {
     }
 
     private void awaitRow(String vm, String row) throws Exception {
-        await(
-                row + " on the screen of " + vm,
-                () -> ScreenText.rows(node.screenshot(vm)).contains(row));
+        await(row + " on the screen of " + vm)
+                .until(() -> ScreenText.rows(node.screenshot(vm)).contains(row));
     }
 
     /** Has the shell on the screen compute a word, which the typed line does not contain. */
@@ -136,13 +135,11 @@ class ScreenTest {
         assertThat(ScreenText.rows(node.screenshot("again"))).contains("Before42", "After42");
         try (VncViewer viewer = viewer("again")) {
             viewer.askForSize(1000, 700);
-            await(
-                    "the smaller size",
-                    () -> node.call("again", new Operation.Display()).width() == 1000);
+            await("the smaller size")
+                    .until(() -> node.call("again", new Operation.Display()).width() == 1000);
             viewer.askForSize(1500, 900);
-            await(
-                    "all of the text console",
-                    () -> node.call("again", new Operation.Display()).width() == 1280);
+            await("all of the text console")
+                    .until(() -> node.call("again", new Operation.Display()).width() == 1280);
         }
     }
 
@@ -157,9 +154,8 @@ class ScreenTest {
                     "document.querySelector('.display-bar span').textContent === 'connected'");
             browser.value(CANVAS + ".focus()");
             browser.pressKeys("expr 1234567 - 1\n");
-            await(
-                    "the result in the browser",
-                    () -> {
+            await("the result in the browser")
+                    .until(() -> {
                         String png = browser.value(CANVAS + ".toDataURL().split(',')[1]");
                         return ScreenText.rows(Base64.getDecoder().decode(png)).contains("1234566");
                     });
@@ -194,7 +190,7 @@ class ScreenTest {
                             vm.exec("sh", "-c", ScreenText.PREPARE + "; echo Container >/dev/tty1")
                                     .status())
                     .isZero();
-            await("the text", () -> ScreenText.rows(vm.screenshot()).contains("Container"));
+            await("the text").until(() -> ScreenText.rows(vm.screenshot()).contains("Container"));
         } finally {
             registry.stop(0);
             own.run("image", "rm", image);
@@ -217,9 +213,8 @@ class ScreenTest {
                 "ovmf",
                 "--disk",
                 disk + ",format=raw");
-        await(
-                "the bar of the selected entry",
-                () -> hasBar(ScreenText.picture(node.screenshot("vm"))));
+        await("the bar of the selected entry")
+                .until(() -> hasBar(ScreenText.picture(node.screenshot("vm"))));
         own.done("screenshot", "vm", Path.of("target/grub.png").toAbsolutePath().toString());
     }
 
@@ -266,19 +261,17 @@ class ScreenTest {
         try (VncViewer viewer = viewer("vm")) {
             for (int[] at : new int[][] {{700, 500}, {150, 120}}) {
                 viewer.pointer(0, at[0], at[1]);
-                await(
-                        "the pointer",
-                        () ->
+                await("the pointer")
+                        .until(() ->
                                 sh("vm", x + "xdotool getmouselocation")
                                         .startsWith("x:%d y:%d ".formatted(at[0], at[1])));
             }
             // Few keys: the guest's kernel queues 64 events for a busy X server.
             viewer.typeLine(">/K");
-            await("the file", () -> sh("vm", "ls /").lines().anyMatch("K"::equals));
+            await("the file").until(() -> sh("vm", "ls /").lines().anyMatch("K"::equals));
             viewer.askForSize(1000, 700);
-            await(
-                    "the new size",
-                    () -> {
+            await("the new size")
+                    .until(() -> {
                         sh("vm", x + "xrandr --output Virtual-1 --auto");
                         return node.call("vm", new Operation.Display()).width() == 1000;
                     });

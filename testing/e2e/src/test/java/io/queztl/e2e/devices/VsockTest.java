@@ -1,6 +1,7 @@
 package io.queztl.e2e.devices;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.support.GuestProgram;
 import io.queztl.e2e.support.Queztl;
@@ -17,16 +18,19 @@ import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Sockets between host and stock guest, with Debian's vsock modules and a program of our own. */
 @LongTest
+@Tag("kernel")
 @Timeout(600)
 class VsockTest {
     private static final int BYTES = 3 << 20;
@@ -109,32 +113,31 @@ class VsockTest {
         }
     }
 
-    /** Tries until somebody in the guest listens. */
-    private SocketChannel connect() throws Exception {
-        while (true) {
-            if (Files.exists(folder.resolve("v"))) {
-                SocketChannel c = SocketChannel.open(StandardProtocolFamily.UNIX);
-                try {
-                    c.connect(UnixDomainSocketAddress.of(folder.resolve("v")));
-                    int ignoredCount =
-                            c.write(
-                                    ByteBuffer.wrap(
-                                            "CONNECT 4321\n".getBytes(StandardCharsets.US_ASCII)));
-                    ByteBuffer one = ByteBuffer.allocate(1);
-                    StringBuilder answer = new StringBuilder();
-                    while (answer.indexOf("\n") < 0 && c.read(one.clear()) > 0) {
-                        answer.append((char) one.get(0));
-                    }
-                    if (answer.toString().matches("OK \\d+\n")) {
-                        return c;
-                    }
-                } catch (IOException e) {
-                    // Not yet.
-                }
-                c.close();
+    /** Tries until the guest listens. */
+    private SocketChannel connect() {
+        return await("a listener in the guest")
+                .until(this::tryToConnect, Optional::isPresent)
+                .orElseThrow();
+    }
+
+    private Optional<SocketChannel> tryToConnect() throws IOException {
+        SocketChannel c = SocketChannel.open(StandardProtocolFamily.UNIX);
+        try {
+            c.connect(UnixDomainSocketAddress.of(folder.resolve("v")));
+            c.write(ByteBuffer.wrap("CONNECT 4321\n".getBytes(StandardCharsets.US_ASCII)));
+            ByteBuffer one = ByteBuffer.allocate(1);
+            StringBuilder answer = new StringBuilder();
+            while (answer.indexOf("\n") < 0 && c.read(one.clear()) > 0) {
+                answer.append((char) one.get(0));
             }
-            Thread.sleep(200);
+            if (answer.toString().matches("OK \\d+\n")) {
+                return Optional.of(c);
+            }
+        } catch (IOException e) {
+            // The VM has no socket yet.
         }
+        c.close();
+        return Optional.empty();
     }
 
     @Test

@@ -5,11 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.runner.ExitStatus;
 import io.queztl.testkit.LongTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Watchdog and panic port of the stock guest, with Debian's modules for them. */
 @LongTest
+@Tag("kernel")
 @Timeout(600)
 class WatchdogTest {
     /** Pats every second for a while, then no more, without having said that it means that. */

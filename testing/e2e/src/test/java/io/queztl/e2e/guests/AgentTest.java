@@ -1,16 +1,17 @@
 package io.queztl.e2e.guests;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.base.files.Home;
 import io.queztl.base.process.ShellText;
 import io.queztl.cli.Cli;
+import io.queztl.e2e.support.DirectCli;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.TerminalSession;
 import io.queztl.testkit.LongTest;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
-import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PipedInputStream;
 import java.io.PipedOutputStream;
@@ -19,13 +20,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
@@ -39,24 +42,28 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(600)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class AgentTest {
+    private static final DirectCli CLI = DirectCli.USUAL;
     private static final String NAME = "agent-test-" + ProcessHandle.current().pid();
-    private static CompletableFuture<Queztl.Result> vm = new CompletableFuture<>();
+    @TempDir static Path logs = Path.of("");
+    private static CompletableFuture<Process> vm = new CompletableFuture<>();
 
     @TempDir Path folder = Path.of("");
 
     @BeforeAll
     static void boot() throws Exception {
-        vm = CompletableFuture.supplyAsync(() -> Queztl.run("run", "--agent", "--name", NAME));
-        // No agent before the guest is up: then one says so.
-        while (exec("true").status() != 0) {
-            assertThat(vm).isNotDone();
-            TimeUnit.MILLISECONDS.sleep(200);
-        }
+        Process process =
+                new ProcessBuilder(Queztl.command("run", "--agent", "--name", NAME))
+                        .redirectOutput(logs.resolve("console").toFile())
+                        .redirectError(logs.resolve("errors").toFile())
+                        .start();
+        process.getOutputStream().close();
+        vm = process.onExit();
+        await("the agent").failFast(vm::isDone).until(() -> exec("true").status() == 0);
     }
 
     @AfterAll
     static void end() {
-        Queztl.run("stop", "--force", NAME);
+        CLI.run("stop", "--force", NAME);
     }
 
     private static Queztl.Result exec(String... command) {
@@ -64,24 +71,16 @@ class AgentTest {
     }
 
     private static Queztl.Result execWith(byte[] input, String... command) {
-        List<String> line = new ArrayList<>(List.of("exec", NAME, "--"));
-        line.addAll(List.of(command));
-        return Queztl.run(new ByteArrayInputStream(input), line.toArray(String[]::new));
+        return CLI.run(new ByteArrayInputStream(input), execLine(command));
     }
 
-    /** A client for the cases of load, where a JVM for each of hundreds would take minutes. */
-    private static Queztl.Result inThisJvm(InputStream in, String... arguments) {
-        ByteArrayOutputStream out = new ByteArrayOutputStream();
-        ByteArrayOutputStream err = new ByteArrayOutputStream();
-        int status = Cli.run(new Home(System.getenv()), in, out, err, arguments);
-        return new Queztl.Result(
-                status, out.toString(StandardCharsets.UTF_8), err.toString(StandardCharsets.UTF_8));
+    private static Queztl.Result execByLauncher(byte[] input, String... command) {
+        return Queztl.run(new ByteArrayInputStream(input), execLine(command));
     }
 
-    private static Queztl.Result execInThisJvm(byte[] input, String... command) {
-        List<String> line = new ArrayList<>(List.of("exec", NAME, "--"));
-        line.addAll(List.of(command));
-        return inThisJvm(new ByteArrayInputStream(input), line.toArray(String[]::new));
+    private static String[] execLine(String... command) {
+        return Stream.concat(Stream.of("exec", NAME, "--"), Stream.of(command))
+                .toArray(String[]::new);
     }
 
     @Test
@@ -89,7 +88,8 @@ class AgentTest {
     void exec_streamsAndStatus_areTheCommands() {
         byte[] input = "given\n".getBytes(StandardCharsets.US_ASCII);
         Queztl.Result result =
-                execWith(input, "sh", "-c", "echo out; echo \"it's $0\" >&2; cat; exit 17", "a 'b");
+                execByLauncher(
+                        input, "sh", "-c", "echo out; echo \"it's $0\" >&2; cat; exit 17", "a 'b");
         assertThat(result).isEqualTo(new Queztl.Result(17, "out\ngiven\n", "it's a 'b\n"));
         assertThat(exec("ls", "-d", "/bin").out()).isEqualTo("/bin\n");
         assertThat(exec("none").status()).isEqualTo(127);
@@ -101,8 +101,9 @@ class AgentTest {
     void exec_megabytesBothWays_comeWhole() {
         byte[] input = new byte[3 << 20];
         new Random(3).nextBytes(input);
-        assertThat(execWith(input, "sha256sum").out()).startsWith(sha256(input));
-        Queztl.Result zeroes = exec("dd", "if=/dev/zero", "bs=64k", "count=64");
+        assertThat(execByLauncher(input, "sha256sum").out()).startsWith(sha256(input));
+        Queztl.Result zeroes =
+                execByLauncher(new byte[0], "dd", "if=/dev/zero", "bs=64k", "count=64");
         assertThat(zeroes.out()).isEqualTo("\0".repeat(4 << 20));
     }
 
@@ -126,15 +127,13 @@ class AgentTest {
             inputs.add(input);
             all.add(
                     CompletableFuture.supplyAsync(
-                            () -> inThisJvm(in, "exec", NAME, "cat"),
+                            () -> CLI.run(in, "exec", NAME, "cat"),
                             task -> Thread.ofPlatform().start(task)));
         }
         // None ends before all run.
-        while (!execInThisJvm(new byte[0], "sh", "-c", "ps | grep -c '[c]at$'")
-                .out()
-                .equals("20\n")) {
-            assertThat(all).noneMatch(CompletableFuture::isDone);
-        }
+        await("20 programs")
+                .failFast(() -> all.stream().anyMatch(CompletableFuture::isDone))
+                .until(() -> exec("sh", "-c", "ps | grep -c '[c]at$'").out().equals("20\n"));
         for (int i = 0; i < 20; i++) {
             inputs.get(i).write(("x" + i).getBytes(StandardCharsets.US_ASCII));
             inputs.get(i).close();
@@ -156,13 +155,14 @@ class AgentTest {
                     CompletableFuture.supplyAsync(
                             () -> printed(print, reads), task -> Thread.ofPlatform().start(task)));
         }
-        String before;
-        String now = "";
-        do {
-            before = now;
-            TimeUnit.SECONDS.sleep(1);
-            now = execInThisJvm(new byte[0], "sh", "-c", "ps | grep -c '[d]d if'").out();
-        } while (!now.equals(before));
+        AtomicReference<String> writers = new AtomicReference<>("");
+        await("a constant number of blocked writers")
+                .pollDelay(Duration.ofSeconds(1))
+                .pollInterval(Duration.ofSeconds(1))
+                .until(() -> {
+                    String now = exec("sh", "-c", "ps | grep -c '[d]d if'").out();
+                    return now.equals(writers.getAndSet(now));
+                });
         reads.countDown();
         for (int i = 0; i < all.size(); i++) {
             assertThat(all.get(i).get()).isEqualTo((256 + 48 * i) * 1024L);
@@ -207,19 +207,17 @@ class AgentTest {
     @Test
     @Order(4)
     void exec_whoseClientIsKilled_endsInTheGuest() throws Exception {
-        Process client = new ProcessBuilder(Queztl.command("exec", NAME, "sleep", "12345")).start();
+        Process client =
+                new ProcessBuilder(Queztl.command("exec", NAME, "sleep", "12345"))
+                        .redirectErrorStream(true)
+                        .redirectOutput(folder.resolve("client.log").toFile())
+                        .start();
         try {
-            await("sleep 12345", true);
+            await("the program").until(() -> exec("ps").out().contains("sleep 12345"));
         } finally {
             client.destroyForcibly();
         }
-        await("sleep 12345", false);
-    }
-
-    private static void await(String process, boolean there) throws InterruptedException {
-        while (exec("ps").out().contains(process) != there) {
-            TimeUnit.MILLISECONDS.sleep(200);
-        }
+        await("the program's end").until(() -> !exec("ps").out().contains("sleep 12345"));
     }
 
     @Test
@@ -232,15 +230,15 @@ class AgentTest {
         Files.createSymbolicLink(tree.resolve("link"), Path.of("random"));
         Path top = folder.resolve("tree");
         assertThat(Queztl.run("cp", top.toString(), NAME + ":/root").err()).isEmpty();
-        assertThat(Queztl.run("cp", top.toString(), NAME + ":/root/other").err()).isEmpty();
+        assertThat(CLI.run("cp", top.toString(), NAME + ":/root/other").err()).isEmpty();
         assertThat(exec("cmp", "/root/tree/deep/random", "/root/other/deep/link").status())
                 .isZero();
         Path back = folder.resolve("back");
         assertThat(Queztl.run("cp", NAME + ":/root/other/", back.toString()).err()).isEmpty();
         assertThat(back.resolve("deep/random")).hasBinaryContent(content);
         assertThat(Files.readSymbolicLink(back.resolve("deep/link"))).hasToString("random");
-        assertThat(Queztl.run("cp", NAME + ":/none", back.toString()).status()).isEqualTo(12);
-        assertThat(Queztl.run("cp", "a", "b").status()).isEqualTo(2);
+        assertThat(CLI.run("cp", NAME + ":/none", back.toString()).status()).isEqualTo(12);
+        assertThat(CLI.run("cp", "a", "b").status()).isEqualTo(2);
     }
 
     /** What is short has ended before its streams are all there; nothing may mind. */
@@ -269,12 +267,10 @@ class AgentTest {
         for (int i = 0; i < 25; i++) {
             List<Queztl.Result> results =
                     List.of(
-                            execInThisJvm(input, "true"),
-                            execInThisJvm(input, "sh", "-c", "sleep 0.1; wc -c"),
-                            inThisJvm(
-                                    InputStream.nullInputStream(), "cp", small, NAME + ":" + copy),
-                            inThisJvm(
-                                    InputStream.nullInputStream(), "cp", NAME + ":" + copy, back));
+                            execWith(input, "true"),
+                            execWith(input, "sh", "-c", "sleep 0.1; wc -c"),
+                            CLI.run("cp", small, NAME + ":" + copy),
+                            CLI.run("cp", NAME + ":" + copy, back));
             List<String> expected = List.of("", "100000\n", "", "");
             for (int k = 0; k < 4; k++) {
                 if (!results.get(k).equals(new Queztl.Result(0, expected.get(k), ""))) {
@@ -288,9 +284,9 @@ class AgentTest {
     @Test
     @Order(7)
     void exec_onPausedVm_saysSo() {
-        assertThat(Queztl.run("pause", NAME).status()).isZero();
+        assertThat(CLI.run("pause", NAME).status()).isZero();
         Queztl.Result result = exec("true");
-        assertThat(Queztl.run("resume", NAME).status()).isZero();
+        assertThat(CLI.run("resume", NAME).status()).isZero();
         assertThat(result.status()).isEqualTo(12);
         assertThat(result.err()).contains("is paused").hasLineCount(1);
     }
@@ -299,7 +295,7 @@ class AgentTest {
     @Order(8)
     void exec_options_areBeforeTheName() {
         Queztl.Result result =
-                Queztl.run(
+                CLI.run(
                         "exec",
                         "-t",
                         "-e",
@@ -321,17 +317,16 @@ class AgentTest {
     @Order(8)
     void exec_asAnotherUser_andInTheBackground() throws Exception {
         String look = "id -u; id -g; echo $HOME; cat /dev/stdin; echo fine >/dev/stdout";
-        assertThat(Queztl.run("exec", "-u", "7:8", NAME, "sh", "-c", look))
+        assertThat(CLI.run("exec", "-u", "7:8", NAME, "sh", "-c", look))
                 .isEqualTo(new Queztl.Result(0, "7\n8\n/\nfine\n", ""));
-        Queztl.Result none = Queztl.run("exec", "-u", "nobody-here", NAME, "true");
+        Queztl.Result none = CLI.run("exec", "-u", "nobody-here", NAME, "true");
         assertThat(none.status()).isEqualTo(12);
         assertThat(none.err()).contains("no user or group 'nobody-here'").hasLineCount(1);
         String late = "echo dropped; sleep 1; echo dropped; echo done >/tmp/late";
-        assertThat(Queztl.run("exec", "-d", NAME, "sh", "-c", late))
+        assertThat(CLI.run("exec", "-d", NAME, "sh", "-c", late))
                 .isEqualTo(new Queztl.Result(0, "", ""));
-        while (!exec("cat", "/tmp/late").out().equals("done\n")) {
-            TimeUnit.MILLISECONDS.sleep(200);
-        }
+        await("the background program")
+                .until(() -> exec("cat", "/tmp/late").out().equals("done\n"));
     }
 
     @Test
@@ -365,13 +360,10 @@ class AgentTest {
         try (var out = process.inputReader()) {
             assertThat(out.readLine()).isEqualTo("33 111");
             Files.createFile(folder.resolve("go"));
-            while (!Files.exists(folder.resolve("done"))) {
-                TimeUnit.MILLISECONDS.sleep(20);
-            }
-            // The guest hears of it a moment later.
-            while (!exec("stty", "-F", "/dev/pts/0", "size").out().equals("44 122\n")) {
-                TimeUnit.MILLISECONDS.sleep(100);
-            }
+            await("the terminal's new size").until(() -> Files.exists(folder.resolve("done")));
+
+            await("the guest's new size")
+                    .until(() -> exec("stty", "-F", "/dev/pts/0", "size").out().equals("44 122\n"));
             process.getOutputStream().write("typed\r".getBytes(StandardCharsets.US_ASCII));
             process.getOutputStream().flush();
             assertThat(out.lines())
@@ -399,7 +391,7 @@ class AgentTest {
         String put = "cat >/tmp/sh; chmod 755 /tmp/sh; mv /tmp/sh /bin/sh";
         assertThat(execWith(shell, "sh", "-c", put).status()).isZero();
         Path target = Files.createDirectory(folder.resolve("target"));
-        Queztl.Result result = Queztl.run("cp", NAME + ":/bait", target.toString());
+        Queztl.Result result = CLI.run("cp", NAME + ":/bait", target.toString());
         assertThat(result.err()).contains("cannot unpack the archive");
         assertThat(result.status()).isEqualTo(4);
         assertThat(folder.resolve("evil")).doesNotExist();
@@ -409,9 +401,11 @@ class AgentTest {
     @Order(10)
     void shutdown_endsTheVmCleanly() throws Exception {
         assertThat(Queztl.run("shutdown", NAME)).isEqualTo(new Queztl.Result(0, "", ""));
-        Queztl.Result result = vm.get(600, TimeUnit.SECONDS);
-        assertThat(result.status()).isZero();
-        assertThat(result.out()).startsWith("Hello from Queztl VM").hasLineCount(2);
+        assertThat(vm.get().exitValue()).isZero();
+        assertThat(logs.resolve("console"))
+                .content()
+                .startsWith("Hello from Queztl VM")
+                .hasLineCount(2);
         assertThat(exec("true").status()).isEqualTo(11);
     }
 }

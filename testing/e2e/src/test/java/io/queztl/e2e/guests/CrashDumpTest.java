@@ -13,6 +13,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -42,6 +43,7 @@ class CrashDumpTest {
 
     @Test
     @LongTest
+    @Tag("kernel")
     void panic_startsTheCrashKernel_whichWritesADump() throws Exception {
         Path tools = GuestProgram.installed("/sbin/kexec", folder);
         byte[] image =

@@ -1,9 +1,11 @@
 package io.queztl.e2e.guests;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.base.process.ShellText;
 import io.queztl.e2e.support.DebianVm;
+import io.queztl.e2e.support.DirectCli;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.TerminalSession;
 import io.queztl.e2e.support.Tool;
@@ -11,6 +13,7 @@ import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -22,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Timeout(3600)
 class DebianGuestTest {
+    private static final DirectCli CLI = DirectCli.USUAL;
     private static final int MINUTES = 15;
     private static final int PACKAGES = 148;
 
@@ -50,10 +54,11 @@ class DebianGuestTest {
     void stop_duringTheBoot_shutsTheGuestDown() throws Exception {
         String name = "debian-booting";
         try (DebianVm vm = new DebianVm(name, folder, "debian")) {
-            while (!Queztl.run("ps").out().matches("(?s).*" + name + " +\\d+ running.*")) {
-                assertThat(vm.end(0)).as(vm.printed()).isEqualTo(-1);
-                Thread.sleep(500);
-            }
+            await("the start, after the image is built")
+                    .atMost(Duration.ofMinutes(3 * MINUTES))
+                    .pollInterval(Duration.ofMillis(200))
+                    .failFast(() -> vm.end(0) != -1)
+                    .until(() -> CLI.done("ps").matches("(?s).*" + name + " +\\d+ running.*"));
             // On a busy host, the boot outlasts the command's wait.
             Queztl.Result stop = Queztl.run("stop", name);
             assertThat(vm.end(MINUTES)).as(stop + vm.printed()).isZero();
@@ -153,7 +158,7 @@ class DebianGuestTest {
     }
 
     private static Queztl.Result exec(String name, String script) {
-        return Queztl.run("exec", name, "sh", "-c", script);
+        return CLI.run("exec", name, "sh", "-c", script);
     }
 
     /** Everybody looks for errors in the disk. */
@@ -181,12 +186,13 @@ class DebianGuestTest {
 
     @Test
     void whatDebianDoesNotTake_isRefused() {
-        assertThat(Queztl.refused(2, "debian", "true")).contains("queztl exec");
-        assertThat(Queztl.refused(2, "--exec", "true", "debian")).contains("--exec");
-        assertThat(Queztl.refused(2, "--init", "debian")).contains("--init");
-        assertThat(Queztl.refused(2, "--hostname", "a_b", "debian")).contains("--hostname");
-        assertThat(Queztl.refused(2, "--ssh-key", "/none", "debian")).contains("--ssh-key");
-        assertThat(Queztl.refused(2, "--hostname", "x")).contains("queztl run debian");
-        assertThat(Queztl.refused(2, "--persist", "../x", "debian")).contains("invalid disk name");
+        assertThat(DirectCli.usageError("debian", "true")).contains("queztl exec");
+        assertThat(DirectCli.usageError("--exec", "true", "debian")).contains("--exec");
+        assertThat(DirectCli.usageError("--init", "debian")).contains("--init");
+        assertThat(DirectCli.usageError("--hostname", "a_b", "debian")).contains("--hostname");
+        assertThat(DirectCli.usageError("--ssh-key", "/none", "debian")).contains("--ssh-key");
+        assertThat(DirectCli.usageError("--hostname", "x")).contains("queztl run debian");
+        assertThat(DirectCli.usageError("--persist", "../x", "debian"))
+                .contains("invalid disk name");
     }
 }

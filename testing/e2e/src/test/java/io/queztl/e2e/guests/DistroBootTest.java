@@ -1,11 +1,11 @@
 package io.queztl.e2e.guests;
 
 import static io.queztl.e2e.guests.DistroMirror.PUBLISHER;
-import static io.queztl.e2e.migration.MigrationHost.await;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.support.DebianVm;
 import io.queztl.e2e.support.SuiteGuest;
@@ -131,7 +131,7 @@ class DistroBootTest extends DistroFixture {
                                         + " id -u"))
                 .matches(user + "\n *20G\n0\n");
         List<String> identity = sh("first", IDENTITY).lines().toList();
-        await("the cached guest", () -> !cachedDisks().isEmpty());
+        await("the cached guest").until(() -> !cachedDisks().isEmpty());
         shutDown("first");
 
         start("warm", "--hostname", "box");
@@ -147,7 +147,7 @@ class DistroBootTest extends DistroFixture {
                         .redirectErrorStream(true)
                         .redirectOutput(console.toFile())
                         .start();
-        await("the prompt", () -> Files.readString(console, ISO_8859_1).contains("$ "));
+        await("the prompt").until(() -> Files.readString(console, ISO_8859_1).contains("$ "));
         foreground
                 .getOutputStream()
                 .write("echo I am $(id -un); %s /sbin/poweroff\n".formatted(sudo).getBytes(UTF_8));
@@ -180,7 +180,7 @@ class DistroBootTest extends DistroFixture {
                     shared + ":/out",
                     "--run",
                     "hostname >>/out/ran");
-            await("the cached guest", () -> !cachedDisks().isEmpty());
+            await("the cached guest").until(() -> !cachedDisks().isEmpty());
         }
         own.done("rm", "-f", "first");
         assertThat(own.done("logs", "warm")).doesNotContain(BOOTED);
@@ -207,13 +207,13 @@ class DistroBootTest extends DistroFixture {
     void damagedCachedGuest_boots_andAWarmOneReboots() throws Exception {
         publish("alpine", "alpine");
         start("first", "--on-reboot", "restart");
-        await("the cached guest", () -> !cachedDisks().isEmpty());
+        await("the cached guest").until(() -> !cachedDisks().isEmpty());
         own.done("rm", "-f", "first");
         start("warm", "--on-reboot", "restart");
         assertThat(own.done("logs", "warm")).doesNotContain(BOOTED);
         ssh("warm", "alpine", "true");
         own.done("exec", "-d", "warm", "reboot");
-        await("the second boot", () -> own.done("logs", "warm").contains("OpenRC"));
+        await("the second boot").until(() -> own.done("logs", "warm").contains("OpenRC"));
         awaitCloudInit("warm");
         ssh("warm", "alpine", "true");
         own.done("rm", "-f", "warm");
@@ -246,7 +246,7 @@ class DistroBootTest extends DistroFixture {
                         data.toString()));
         awaitCloudInit("vm");
         sh("vm", "test -e /run/mine");
-        await("the prompt", () -> own.done("logs", "vm").contains("other@debian:~$"));
+        await("the prompt").until(() -> own.done("logs", "vm").contains("other@debian:~$"));
         assertThat(DebianVm.disk(folder, "work")).exists();
         SystemdAgent.check(script -> own.run("exec", "vm", "sh", "-c", script));
         sh("vm", "systemctl is-active queztl-login@hvc0");

@@ -2,9 +2,9 @@ package io.queztl.e2e.guests;
 
 import static io.queztl.e2e.guests.DistroMirror.PUBLISHER;
 import static io.queztl.e2e.guests.DistroMirror.STRANGER;
-import static io.queztl.e2e.migration.MigrationHost.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.spec.Guest;
 import io.queztl.base.files.Home;
@@ -85,10 +85,13 @@ class DistroDownloadTest extends DistroFixture {
     /** Breaks a download's connection, and kills the command when it has tried again. */
     private void interrupt(String distro) throws Exception {
         mirror().breakAt = BYTES / 2;
-        Process pull = own.builder("distro", "pull", distro).start();
-        await(
-                "a request for the rest",
-                () -> mirror().downloads.stream().anyMatch(from -> from > 0));
+        Process pull =
+                own.builder("distro", "pull", distro)
+                        .redirectErrorStream(true)
+                        .redirectOutput(folder.resolve("pull.log").toFile())
+                        .start();
+        await("a request for the rest")
+                .until(() -> mirror().downloads.stream().anyMatch(from -> from > 0));
         pull.destroyForcibly().waitFor();
         mirror().breakAt = Long.MAX_VALUE;
         mirror().downloads.clear();

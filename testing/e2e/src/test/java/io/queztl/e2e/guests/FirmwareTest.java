@@ -2,6 +2,7 @@ package io.queztl.e2e.guests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.e2e.support.DirectCli;
 import io.queztl.e2e.support.GrubDisk;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.images.archive.ElTorito;
@@ -64,9 +65,9 @@ class FirmwareTest {
 
     @Test
     void badArguments_areRefusedInOneSentence() throws Exception {
-        assertThat(Queztl.refused(2, "--firmware", "seabios", "--kernel", "x"))
+        assertThat(DirectCli.usageError("--firmware", "seabios", "--kernel", "x"))
                 .contains("--kernel");
-        assertThat(Queztl.refused(2, "--firmware-vars", "x")).contains("--firmware");
+        assertThat(DirectCli.usageError("--firmware-vars", "x")).contains("--firmware");
         assertThat(Queztl.refused(4, "--firmware", folder + "/none")).contains("no such file");
         Path odd = Files.write(folder.resolve("odd"), new byte[65_537]);
         assertThat(Queztl.refused(2, "--firmware", odd.toString())).contains("65537 bytes");

@@ -1,5 +1,7 @@
 package io.queztl.e2e.guests;
 
+import static org.awaitility.Awaitility.await;
+
 import io.queztl.e2e.support.GrubDisk;
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.ScreenText;
@@ -39,17 +41,25 @@ class InstallerTest extends OwnFoldersFixture {
     }
 
     /** Waits for a dialog with another title, and returns the pixels of its own. */
-    private int[] awaitDialog(int[] previous) throws Exception {
+    private int[] awaitDialog(int[] previous) {
         Path file = Path.of("target/installer.png").toAbsolutePath();
-        while (true) {
-            Thread.sleep(Duration.ofSeconds(5));
-            own.done("screenshot", "vm", file.toString());
-            BufferedImage screen = ScreenText.picture(Files.readAllBytes(file));
-            int[] title = screen.getRGB(0, BANNER_HEIGHT, 300, 40, null, 0, 300);
-            if (isDialog(screen) && !Arrays.equals(title, previous)) {
-                return title;
-            }
-        }
+        BufferedImage dialog =
+                await("a new dialog")
+                        .atMost(Duration.ofMinutes(25))
+                        .pollInterval(Duration.ofSeconds(5))
+                        .until(
+                                () -> {
+                                    own.done("screenshot", "vm", file.toString());
+                                    return ScreenText.picture(Files.readAllBytes(file));
+                                },
+                                screen ->
+                                        isDialog(screen)
+                                                && !Arrays.equals(title(screen), previous));
+        return title(dialog);
+    }
+
+    private static int[] title(BufferedImage screen) {
+        return screen.getRGB(0, BANNER_HEIGHT, 300, 40, null, 0, 300);
     }
 
     /** Debian 12's dialogs have a teal banner above a white list with a teal selection. */

@@ -1,6 +1,7 @@
 package io.queztl.e2e.guests;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.support.TinyKernel;
 import io.queztl.emulator.SoftwareAccelerator;
@@ -48,9 +49,7 @@ class PauseTest {
             TimeUnit.MILLISECONDS.sleep(50);
             assertThat(executed(vm)).isEqualTo(executed);
             vm.resume();
-            while (executed(vm).equals(executed)) {
-                TimeUnit.MILLISECONDS.sleep(1);
-            }
+            await("more instructions").until(() -> !executed(vm).equals(executed));
         }
     }
 
@@ -63,10 +62,9 @@ class PauseTest {
                     folder.resolve("kept"),
                     () -> {
                         starter.start();
-                        while (starter.getState() != Thread.State.WAITING) {
-                            assertThat(starter.isAlive()).as("it has not started").isTrue();
-                            Thread.onSpinWait();
-                        }
+                        await("the start waits")
+                                .failFast(() -> !starter.isAlive())
+                                .until(() -> starter.getState() == Thread.State.WAITING);
                     });
             assertThat(vm.awaitExit()).isEqualTo(new Outcome.PoweredOff());
         }

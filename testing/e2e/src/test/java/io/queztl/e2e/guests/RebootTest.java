@@ -1,12 +1,15 @@
 package io.queztl.e2e.guests;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
+import io.queztl.e2e.support.DirectCli;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -27,6 +30,7 @@ class RebootTest {
     @TempDir Path folder = Path.of("");
 
     @Test
+    @Tag("kernel")
     void guestThatRebootsByAcpi_startsAgain() throws Exception {
         reboot("a", "2");
     }
@@ -92,15 +96,12 @@ class RebootTest {
     private static void reboot(OwnFolders own, String vm) throws Exception {
         own.done("exec", vm, "test", "-e", "/tmp/before");
         own.run("exec", "-d", vm, "reboot", "-f");
-        while (own.run("exec", vm, "test", "-e", "/tmp/before").status() != 1) {
-            Thread.sleep(200);
-        }
+        await("the reboot")
+                .until(() -> own.run("exec", vm, "test", "-e", "/tmp/before").status() == 1);
     }
 
     @Test
     void otherWords_areRefused() {
-        Queztl.Result result = Queztl.run("run", "--on-reboot", "again");
-        assertThat(result.status()).isEqualTo(2);
-        assertThat(result.err()).contains("'restart' or 'end'").hasLineCount(1);
+        assertThat(DirectCli.usageError("--on-reboot", "again")).contains("'restart' or 'end'");
     }
 }

@@ -10,7 +10,7 @@ import io.queztl.api.migration.MigrationStatus;
 import io.queztl.api.migration.MigrationStatus.Phase;
 import io.queztl.api.migration.RunnerDescription;
 import io.queztl.api.migration.TargetCheck;
-import io.queztl.e2e.support.LoopDisk;
+import io.queztl.e2e.support.Tool;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
 import java.nio.file.Files;
@@ -139,7 +139,7 @@ class RunnerMigrationFaultsTest extends TwoHostsFixture {
         runCounter("--disk", disk + ",format=raw");
         a.exec("vm", "dd if=/dev/urandom of=/dev/vda bs=1M count=4 conv=fsync");
         Path small = Files.createDirectory(folder.resolve("small"));
-        LoopDisk.run("mount", "-t", "tmpfs", "-o", "size=1M", "tmpfs", small.toString());
+        Tool.run("mount", "-t", "tmpfs", "-o", "size=1M", "tmpfs", small.toString());
         try {
             ManualMigration migration = migration(a, b);
             migration.send(migration.receive(Map.of(disk.toString(), small + "/own.img")));
@@ -155,7 +155,7 @@ class RunnerMigrationFaultsTest extends TwoHostsFixture {
             assertThat(migration.conclude()).isSameAs(a);
             a.assertCounting("vm");
         } finally {
-            LoopDisk.run("umount", "-l", small.toString());
+            Tool.run("umount", "-l", small.toString());
         }
     }
 

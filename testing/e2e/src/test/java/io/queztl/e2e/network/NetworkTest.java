@@ -1,11 +1,14 @@
 package io.queztl.e2e.network;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.e2e.support.DirectCli;
 import io.queztl.e2e.support.GuestProgram;
 import io.queztl.e2e.support.Namespace;
 import io.queztl.e2e.support.Queztl;
+import io.queztl.limits.Evidence;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
@@ -167,10 +170,8 @@ class NetworkTest extends ProcessesFixture {
 
     @Test
     void tap_refused_saysWhy() throws Exception {
-        Queztl.Result bridge =
-                Queztl.run("run", "--net", "tap,name=" + "x".repeat(16), "--exec", "true");
-        assertThat(bridge.status()).isEqualTo(2);
-        assertThat(bridge.err()).hasLineCount(1).contains("invalid interface name");
+        assertThat(DirectCli.usageError("--net", "tap,name=" + "x".repeat(16)))
+                .contains("invalid interface name");
         try (Namespace namespace = Namespace.create()) {
             Process run =
                     start("t", namespace.inside(Queztl.command("run", "--net", "tap,bridge=no0")));
@@ -185,45 +186,36 @@ class NetworkTest extends ProcessesFixture {
     void passt_givesAnAddress() throws Exception {
         Prerequisites.require(
                 Files.isExecutable(Path.of("/usr/bin/passt")), "passt is not installed");
-        Path open = Files.createTempDirectory(Path.of("/tmp"), "test-passt");
-        try {
-            // passt gives up its rights before it makes the socket.
-            Files.setPosixFilePermissions(open, PosixFilePermissions.fromString("rwxrwxrwx"));
-            Path socket = open.resolve("s");
-            Process passt =
-                    start(
-                            "passt",
-                            List.of(
-                                    "passt",
-                                    "-f",
-                                    "-1",
-                                    "--runas",
-                                    "nobody",
-                                    "--socket",
-                                    socket.toString(),
-                                    "-a",
-                                    "10.7.0.2",
-                                    "-n",
-                                    "24",
-                                    "-g",
-                                    "10.7.0.1"));
-            for (int i = 0; i < 200 && !Files.exists(socket) && passt.isAlive(); i++) {
-                Thread.sleep(20);
-            }
-            assumeTrue(Files.exists(socket), "passt does not start here: " + log("passt"));
-            Process guest =
-                    guest(
-                            "p",
-                            "passt,socket=" + socket,
-                            "ip -4 -o addr show eth0; ip route; cat /etc/resolv.conf");
-            awaitEnd(guest, "p");
-            assertThat(log("p")).contains("inet 10.7.0.2/24", "default via 10.7.0.1", "nameserver");
-            passt.destroyForcibly().waitFor();
-            Files.deleteIfExists(socket);
-        } finally {
-            Files.deleteIfExists(open.resolve("s"));
-            Files.delete(open);
-        }
+        Path open = Evidence.newFolder();
+        // passt gives up its rights before it makes the socket.
+        Files.setPosixFilePermissions(open, PosixFilePermissions.fromString("rwxrwxrwx"));
+        Path socket = open.resolve("s");
+        Process passt =
+                start(
+                        "passt",
+                        List.of(
+                                "passt",
+                                "-f",
+                                "-1",
+                                "--runas",
+                                "nobody",
+                                "--socket",
+                                socket.toString(),
+                                "-a",
+                                "10.7.0.2",
+                                "-n",
+                                "24",
+                                "-g",
+                                "10.7.0.1"));
+        await("passt's socket").until(() -> Files.exists(socket) || !passt.isAlive());
+        assumeTrue(Files.exists(socket), "passt does not start here: " + log("passt"));
+        Process guest =
+                guest(
+                        "p",
+                        "passt,socket=" + socket,
+                        "ip -4 -o addr show eth0; ip route; cat /etc/resolv.conf");
+        awaitEnd(guest, "p");
+        assertThat(log("p")).contains("inet 10.7.0.2/24", "default via 10.7.0.1", "nameserver");
     }
 
     @Test

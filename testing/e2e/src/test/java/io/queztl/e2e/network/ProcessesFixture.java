@@ -1,10 +1,12 @@
 package io.queztl.e2e.network;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -46,11 +48,13 @@ abstract class ProcessesFixture {
     }
 
     /** Waits until one has printed a line; returns all that it has. */
-    String awaitLine(String name, String line) throws IOException, InterruptedException {
-        while (log(name).lines().noneMatch(line::equals)) {
-            assertThat(started).as(log(name)).anyMatch(Process::isAlive);
-            Thread.sleep(50);
-        }
+    String awaitLine(String name, String line) throws IOException {
+        await("'%s' from %s".formatted(line, name))
+                .atMost(Duration.ofMinutes(30))
+                .until(() ->
+                        started.stream().noneMatch(Process::isAlive)
+                                || log(name).lines().anyMatch(line::equals));
+        assertThat(log(name).lines()).contains(line);
         return log(name);
     }
 

@@ -1,6 +1,7 @@
 package io.queztl.e2e.network;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.queztl.e2e.support.OwnFolders;
@@ -50,16 +51,19 @@ class ReplacedHostFilesTest extends OwnFoldersFixture {
 
     private void awaitAddress(int address) throws Exception {
         String script =
-                "until nslookup -type=a probe.example | grep -q 192.0.2.%d; do sleep 0.3; done";
+                "until nslookup -type=a probe.example | grep -q 192.0.2.%d; do sleep 0.1; done";
         own.done("exec", "box", "timeout", "120", "sh", "-c", script.formatted(address));
     }
 
     /** The file is only read for a query, so the guest asks until the warning appears. */
-    private void awaitWarning(String reason) throws Exception {
+    private void awaitWarning(String reason) {
         String warning = "cannot read the host's /etc/hosts: " + reason;
-        do {
-            assertThat(lookUp()).contains("192.0.2.5");
-        } while (!Files.readString(folder.resolve("queztl/vms/names/box/log")).contains(warning));
+        await(warning)
+                .until(() -> {
+                    assertThat(lookUp()).contains("192.0.2.5");
+                    return Files.readString(folder.resolve("queztl/vms/names/box/log"))
+                            .contains(warning);
+                });
     }
 
     @Test

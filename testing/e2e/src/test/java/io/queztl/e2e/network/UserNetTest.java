@@ -1,6 +1,7 @@
 package io.queztl.e2e.network;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.support.GuestProgram;
 import io.queztl.e2e.support.Queztl;
@@ -10,7 +11,6 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.InetAddress;
-import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
@@ -113,8 +113,8 @@ class UserNetTest {
                     """
                     ip -4 -o addr show eth0 | grep -o 'inet [^ ]*'; cat /etc/resolv.conf
                     n=0
-                    while [ $(grep -c eth0 /proc/net/if_inet6) -lt 2 ] && [ $n -lt 60 ]; do
-                        sleep 1; n=$((n + 1))
+                    while [ $(grep -c eth0 /proc/net/if_inet6) -lt 2 ] && [ $n -lt 600 ]; do
+                        sleep 0.1; n=$((n + 1))
                     done
                     grep -c 'fd517a746c000002.* eth0' /proc/net/if_inet6 | sed 's/^/own IPv6: /'
                     for s in 1 56 1472 1473 9000 32768 65507; do
@@ -148,30 +148,33 @@ class UserNetTest {
     @Test
     void forwardedPort_leadsToTheGuest() throws Exception {
         int port = Ports.reserve();
-        CompletableFuture<String> got = new CompletableFuture<>();
-        Thread.ofVirtual()
-                .start(() -> {
-                    while (!got.isDone()) {
-                        try (Socket s = new Socket()) {
-                            Thread.sleep(200);
-                            s.connect(new InetSocketAddress(LOOPBACK, port));
-                            byte[] all = s.getInputStream().readAllBytes();
-                            String text = new String(all, StandardCharsets.UTF_8);
-                            if (!text.isEmpty()) {
-                                got.complete(text);
-                            }
-                        } catch (IOException | InterruptedException e) {
-                            // The guest does not listen yet.
-                        }
-                    }
-                });
-        Queztl.Result result =
-                run("user", "echo hello | nc -l -p 7000", "-p", port + ":7000", "-p", "7001");
+        CompletableFuture<Queztl.Result> vm =
+                CompletableFuture.supplyAsync(() ->
+                        run(
+                                "user",
+                                "echo hello | nc -l -p 7000",
+                                "-p",
+                                port + ":7000",
+                                "-p",
+                                "7001"));
+        String got =
+                await("a listener in the guest")
+                        .until(() -> download(port), text -> !text.isEmpty() || vm.isDone());
+        Queztl.Result result = vm.get();
         assertThat(result.status()).as(result.err()).isZero();
         assertThat(result.err())
                 .containsPattern("queztl: port 7001 of the guest is 127\\.0\\.0\\.1:\\d+\\.\n")
                 .doesNotContain("port 7000");
-        assertThat(got.get(600, TimeUnit.SECONDS)).isEqualTo("hello\n");
+        assertThat(got).isEqualTo("hello\n");
+    }
+
+    /** Returns what a port sends; nothing if it refuses or resets the connection. */
+    private static String download(int port) {
+        try (Socket socket = new Socket(LOOPBACK, port)) {
+            return new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        } catch (IOException e) {
+            return "";
+        }
     }
 
     /** Debian's iperf3: TCP one way, the other and both at once, then UDP. */

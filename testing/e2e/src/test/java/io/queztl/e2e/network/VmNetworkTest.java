@@ -1,6 +1,7 @@
 package io.queztl.e2e.network;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.support.Queztl;
 import io.queztl.testkit.LongTest;
@@ -87,8 +88,6 @@ class VmNetworkTest extends ProcessesFixture {
         assertThat(addresses()).doesNotContain("10.77.0.2").hasSize(CLIENTS);
         guest("web", "lab", CLIENT, "--ip", "10.77.0.2");
         assertThat(late.isAlive()).isTrue();
-        while (!addresses().contains("10.77.0.2")) {
-            Thread.sleep(50);
-        }
+        await("the reused address").until(() -> addresses().contains("10.77.0.2"));
     }
 }

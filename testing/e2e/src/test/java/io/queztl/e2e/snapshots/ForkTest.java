@@ -13,6 +13,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -21,6 +22,7 @@ import org.junit.jupiter.api.Timeout;
 class ForkTest extends OwnFoldersFixture {
     @Test
     @Journey("forks")
+    @Tag("kernel")
     void copies_haveWhatTheVmHad_andAnIdentityOfTheirOwn() throws Exception {
         own.done(
                 "run",

@@ -1,6 +1,7 @@
 package io.queztl.e2e.snapshots;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.support.TinyKernel;
 import io.queztl.emulator.SoftwareAccelerator;
@@ -23,9 +24,7 @@ class JavaApiTest {
     @TempDir Path folder = Path.of("");
 
     private static void type(VirtualMachine vm, char key) throws Exception {
-        while (vm.console().receive(new byte[] {(byte) key}) == 0) {
-            Thread.sleep(1);
-        }
+        await("room in the UART").until(() -> vm.console().receive(new byte[] {(byte) key}) != 0);
         assertThat(vm.awaitExit()).isEqualTo(new Outcome.DebugExit(43));
         vm.flush();
     }

@@ -13,13 +13,13 @@ import io.queztl.guests.debian.DebianImage;
 import io.queztl.images.ext4.Ext4Writer;
 import io.queztl.images.tree.FileTree;
 import io.queztl.images.tree.Spool;
+import io.queztl.limits.Ports;
 import io.queztl.store.snapshot.SnapshotManifest;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
+import io.queztl.testkit.Soak;
 import io.queztl.testkit.random.Seeds;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -48,13 +48,12 @@ class MomentsTest {
     @TempDir Path folder = Path.of("");
     private OwnFolders own = new OwnFolders(folder);
     private final List<MovedVm> started = new ArrayList<>();
-    private Random random = new Random();
+    private final Random random = new Random(Seeds.seed("MomentsTest"));
     private List<ExecutionMode> modes = Modes.wanted().toList();
 
     @BeforeEach
     void useFolder() {
         own = new OwnFolders(folder);
-        random = new Random(Seeds.seed("MomentsTest"));
     }
 
     @AfterEach
@@ -88,6 +87,7 @@ class MomentsTest {
 
     @ParameterizedTest
     @ValueSource(ints = {1, 4})
+    @Soak
     void guestThatComputes_goesOnAsIfNothingWas(int cpus) throws Exception {
         Path tools = GuestProgram.installed("/usr/bin/sqlite3", folder);
         Path program = GuestProgram.compile("moments", folder);
@@ -152,6 +152,7 @@ class MomentsTest {
      */
     @ParameterizedTest
     @ValueSource(ints = {1, 4})
+    @Soak
     void debian_goesOnAsIfNothingWas(int cpus) throws Exception {
         Prerequisites.require(
                 Files.exists(Path.of("/usr/bin/mmdebstrap")), "mmdebstrap is not installed");
@@ -204,9 +205,7 @@ class MomentsTest {
     private int port() throws IOException {
         Path file = own.folder().resolve("moments.port");
         if (!Files.exists(file)) {
-            try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-                Files.writeString(file, String.valueOf(free.getLocalPort()));
-            }
+            Files.writeString(file, String.valueOf(Ports.reserve()));
         }
         return Integer.parseInt(Files.readString(file));
     }
@@ -229,9 +228,7 @@ class MomentsTest {
                         "--disk=" + program + ",format=raw,ro",
                         "--disk=" + disk() + ",format=raw",
                         "debian");
-        while (own.run("exec", "a", "true").status() != 0) {
-            vm.awaitAnswer(); // it is there
-        }
+        vm.patience("the agent").until(() -> own.run("exec", "a", "true").status() == 0);
         own.done("exec", "-d", "a", "sh", "-c", MomentsWork.inDebian(port));
         return vm;
     }

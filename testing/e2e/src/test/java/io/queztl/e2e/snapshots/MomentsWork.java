@@ -171,7 +171,10 @@ final class MomentsWork implements AutoCloseable {
     /** The host's CPU runs the same program. */
     private Source chain(String seed) {
         try {
-            Process process = new ProcessBuilder(program.toString(), "chain", seed).start();
+            Process process =
+                    new ProcessBuilder(program.toString(), "chain", seed)
+                            .redirectErrorStream(true)
+                            .start();
             started.add(process);
             BufferedReader out = process.inputReader(StandardCharsets.US_ASCII);
             return () -> String.valueOf(out.readLine());

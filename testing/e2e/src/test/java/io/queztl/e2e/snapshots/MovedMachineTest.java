@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.e2e.support.GrubDisk;
+import io.queztl.e2e.support.GuestConsole;
 import io.queztl.e2e.support.StockMachine;
 import io.queztl.e2e.support.TinyKernel;
 import io.queztl.emulator.SoftwareAccelerator;
@@ -13,6 +14,7 @@ import io.queztl.guests.stock.StockFirmware;
 import io.queztl.guests.stock.StockGuest;
 import io.queztl.guests.stock.StockModules;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.random.Seeds;
 import io.queztl.vmm.builder.MachineBuilder;
 import io.queztl.vmm.builder.Outcome;
 import io.queztl.vmm.builder.VirtualMachine;
@@ -31,9 +33,7 @@ import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.config.VsockConfig;
 import io.queztl.vmm.config.WatchdogConfig;
 import io.queztl.vmm.snapshot.SavedMachine;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -41,6 +41,8 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Random;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -83,17 +85,16 @@ class MovedMachineTest {
                     StockModules.PANIC);
 
     @TempDir Path folder = Path.of("");
-    private final ByteArrayOutputStream printed = new ByteArrayOutputStream();
+    private GuestConsole console;
 
-    private String text() {
-        return printed.toString(StandardCharsets.US_ASCII);
+    @BeforeEach
+    void openConsole() throws IOException {
+        console = new GuestConsole();
     }
 
     /** Runs a machine to its end, through saved ones. */
     private Outcome run(VmConfig config) throws Exception {
-        long seed = Long.getLong("queztl.seed", System.nanoTime());
-        System.out.println("saves: replay with -Dqueztl.seed=" + seed);
-        Random random = new Random(seed);
+        Random random = new Random(Seeds.seed("MovedMachineTest"));
         SavedMachine origin = null;
         for (int i = 1; ; i++) {
             Path saved = folder.resolve("saved" + i);
@@ -101,7 +102,7 @@ class MovedMachineTest {
                     new MachineBuilder(
                                     config.withDevices(disks(config, origin)),
                                     new SoftwareAccelerator())
-                            .console(printed);
+                            .console(console);
             if (origin != null) {
                 builder.from(origin);
             }
@@ -114,10 +115,7 @@ class MovedMachineTest {
                 vm.start();
                 // Later ones run longer, so that the guest gets to its end on a slow host, too.
                 long millis = (1500L + random.nextInt(2500)) * Math.max(1, i - 6);
-                long end = System.nanoTime() + millis * 1_000_000;
-                while (!vm.ended() && System.nanoTime() < end) {
-                    Thread.sleep(20);
-                }
+                SavedGuest.letRun(vm, millis);
                 if (vm.ended() || !saves(vm, saved)) {
                     vm.flush();
                     return vm.awaitExit();
@@ -157,6 +155,7 @@ class MovedMachineTest {
     }
 
     @Test
+    @Tag("kernel")
     void machineWithEveryDevice_goesOn() throws Exception {
         goesOn(3);
     }
@@ -192,8 +191,8 @@ class MovedMachineTest {
                                         new WatchdogConfig(WatchdogConfig.Action.RESET),
                                         new PanicConfig()));
 
-        assertThat(run(config)).as(text()).isInstanceOf(Outcome.PoweredOff.class);
-        assertThat(text()).contains("all right", "line 1", "line 12").doesNotContain("no ");
+        assertThat(run(config)).as(console.text()).isInstanceOf(Outcome.PoweredOff.class);
+        assertThat(console.text()).contains("all right", "line 1", "line 12").doesNotContain("no ");
     }
 
     /** Flash, shadow RAM, and what the firmware reads tables from. */
@@ -213,8 +212,8 @@ class MovedMachineTest {
                         .withMemory(256 << 20)
                         .withDevices(List.of(DiskConfig.parse(disk + ",format=raw")));
 
-        assertThat(run(config)).as(text()).isInstanceOf(Outcome.PoweredOff.class);
-        assertThat(text()).contains(GrubDisk.MARKER);
+        assertThat(run(config)).as(console.text()).isInstanceOf(Outcome.PoweredOff.class);
+        assertThat(console.text()).contains(GrubDisk.MARKER);
     }
 
     @Test

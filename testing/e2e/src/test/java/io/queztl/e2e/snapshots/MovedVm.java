@@ -15,9 +15,13 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
+import org.awaitility.Awaitility;
+import org.awaitility.core.ConditionFactory;
 import org.jspecify.annotations.Nullable;
 
 /** A VM that goes from process to process by its snapshots, and what it prints on the way. */
@@ -58,19 +62,17 @@ final class MovedVm {
         awaitAnswer();
     }
 
-    /** Waits until it says what it has done, as long as a busy host takes for that. */
-    void awaitAnswer() throws InterruptedException {
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS);
-        while (true) {
-            try {
-                ask(new Operation.Statistics());
-                return;
-            } catch (CommandException e) {
-                if (!process().isAlive() || System.nanoTime() > end) {
-                    throw new AssertionError(doing + ": " + text(), e);
-                }
-            }
-        }
+    /** A wait that suits a busy host, and fails when the process ends. */
+    ConditionFactory patience(String what) {
+        return Awaitility.await(doing + ": " + what)
+                .atMost(Duration.ofSeconds(PATIENCE_SECONDS))
+                .failFast(doing + " has ended", () -> !process().isAlive());
+    }
+
+    private void awaitAnswer() {
+        patience("an answer")
+                .ignoreExceptionsInstanceOf(CommandException.class)
+                .until(() -> ask(new Operation.Statistics()), Objects::nonNull);
     }
 
     /** Goes on from a snapshot that another one like this has made. */
@@ -99,20 +101,13 @@ final class MovedVm {
         return process;
     }
 
-    private ControlClient connect() throws InterruptedException {
-        for (int tries = 0; ; tries++) {
-            try {
-                return ControlClient.connect(sockets, name);
-            } catch (CommandException e) {
-                if (!process().isAlive() || tries > PATIENCE_SECONDS * 20) {
-                    throw new AssertionError(doing + ": " + text(), e);
-                }
-                Thread.sleep(50);
-            }
-        }
+    private ControlClient connect() {
+        return patience("the control socket")
+                .ignoreExceptionsInstanceOf(CommandException.class)
+                .until(() -> ControlClient.connect(sockets, name), Objects::nonNull);
     }
 
-    <R extends Record> R ask(Operation<R> operation) throws InterruptedException {
+    <R extends Record> R ask(Operation<R> operation) {
         try (ControlClient client = connect()) {
             return Operations.ask(client, operation);
         }
@@ -138,14 +133,9 @@ final class MovedVm {
     }
 
     /** Waits for a line that begins so, from this process. */
-    void await(String beginning) throws InterruptedException {
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS);
-        while (text().lines().noneMatch(line -> line.startsWith(beginning))) {
-            if (!process().isAlive() || System.nanoTime() > end) {
-                throw new AssertionError("%s: no '%s' in %s".formatted(doing, beginning, text()));
-            }
-            Thread.sleep(50);
-        }
+    void await(String beginning) {
+        patience("'" + beginning + "'")
+                .until(() -> text().lines().anyMatch(line -> line.startsWith(beginning)));
         checkPrinted();
     }
 

@@ -44,7 +44,6 @@ class ProcessPoolTest {
                 Files.writeString(
                         folder.resolve("script"), "#!/bin/sh\necho \"$QUEZTL_ASKED $*\"\n");
         Files.setPosixFilePermissions(script, PosixFilePermissions.fromString("rwx------"));
-        pool();
     }
 
     @AfterEach
@@ -90,6 +89,7 @@ class ProcessPoolTest {
     @Test
     @LongTest
     void typedLine_isDoneThere_whatMeansSomethingElseThereIsNot() throws Exception {
+        pool();
         ProcessBuilder elsewhere = typed("run", "--exec", "true");
         elsewhere.environment().put("TMPDIR", folder.toString());
         assertThat(end(elsewhere.start(), 0)).isEqualTo("1 run --exec true\n");
@@ -106,7 +106,6 @@ class ProcessPoolTest {
 
     @Test
     void launcher_handsItsCommandToAWaitingProcess() throws Exception {
-        own.done("pool", "rm", "--any");
         own = new OwnFolders(folder);
         own.done("pool", "--any");
         Path waiting = waiting();
@@ -119,6 +118,7 @@ class ProcessPoolTest {
     @Test
     @LongTest
     void savedGuest_goesOnThere_andEndsWithWhoHasAskedForIt() throws Exception {
+        pool();
         own.done("run", "-d", "--name=counts", "--exec=while sleep 0.1; do echo x; done");
         own.done("snapshot", "counts", "saved");
         own.done("stop", "counts");

@@ -7,10 +7,8 @@ import io.queztl.e2e.support.ExampleImages;
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.TinyKernel;
+import io.queztl.limits.Ports;
 import io.queztl.testkit.LongTest;
-import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -51,12 +49,6 @@ class RestoredVmTest extends OwnFoldersFixture {
 
     private Path vmFolder(String vm) {
         return folder.resolve("queztl/vms/names").resolve(vm);
-    }
-
-    private static int freePort() throws IOException {
-        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            return socket.getLocalPort();
-        }
     }
 
     @Test
@@ -148,14 +140,14 @@ class RestoredVmTest extends OwnFoldersFixture {
     @Test
     @LongTest
     void restore_keepsAFreePort_replacesABusyOne_andTakesPublish() throws Exception {
-        int port = freePort();
+        int port = Ports.reserve();
         Path kernel = TinyKernel.HALT.write(folder);
         own.done("run", "-d", "--name=a", "--net=user", "-p=" + port + ":80", "--kernel=" + kernel);
         own.done("snapshot", "a", "s");
 
         assertThat(own.run("restore", "-d", "--name=b", "s").err()).contains("port 80");
         assertThat(field("b", "ports")).endsWith("->80/tcp").doesNotContain(":" + port + "-");
-        int other = freePort();
+        int other = Ports.reserve();
         own.done("restore", "-d", "--name=c", "-p", other + ":80", "s");
         assertThat(field("c", "ports")).isEqualTo("127.0.0.1:" + other + "->80/tcp");
         own.done("stop", "--force", "a");

@@ -1,7 +1,9 @@
 package io.queztl.e2e.snapshots;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
+import io.queztl.e2e.support.GuestConsole;
 import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageFormat;
@@ -13,12 +15,11 @@ import io.queztl.vmm.builder.Outcome;
 import io.queztl.vmm.builder.VirtualMachine;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.VmConfig;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
@@ -36,7 +37,6 @@ class SavedAtTheEndTest {
 
     @TempDir Path folder = Path.of("");
     private final byte[] content = new byte[SIZE];
-    private final ByteArrayOutputStream console = new ByteArrayOutputStream();
 
     @BeforeEach
     void makeDisk() throws IOException {
@@ -63,12 +63,11 @@ class SavedAtTheEndTest {
                                                 false,
                                                 false,
                                                 false)));
+        GuestConsole console = new GuestConsole();
         VirtualMachine vm =
                 new MachineBuilder(config, new SoftwareAccelerator()).console(console).build();
         vm.start();
-        while (!console.toString(StandardCharsets.US_ASCII).contains("ready")) {
-            Thread.sleep(20);
-        }
+        console.awaitText("ready");
         return vm;
     }
 
@@ -84,9 +83,9 @@ class SavedAtTheEndTest {
                         result.complete(e);
                     }
                 });
-        while (!Files.exists(folder.resolve("saved/disk0.qcow2")) && !result.isDone()) {
-            Thread.sleep(1);
-        }
+        await("the copy")
+                .pollInterval(Duration.ofMillis(1))
+                .until(() -> Files.exists(folder.resolve("saved/disk0.qcow2")) || result.isDone());
         return result;
     }
 

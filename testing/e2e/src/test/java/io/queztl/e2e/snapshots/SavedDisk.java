@@ -2,6 +2,7 @@ package io.queztl.e2e.snapshots;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageFormat;
@@ -101,10 +102,8 @@ final class SavedDisk {
     }
 
     private static void replayJournal(Path disk) throws IOException, InterruptedException {
-        Process replay =
-                new ProcessBuilder(E2FSCK.toString(), "-p", disk.toString())
-                        .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-                        .start();
-        assertThat(replay.waitFor()).as("e2fsck -p %s", disk).isLessThanOrEqualTo(1);
+        Queztl.Result replay =
+                Tool.result(new ProcessBuilder(E2FSCK.toString(), "-p", disk.toString()));
+        assertThat(replay.status()).as(replay.toString()).isLessThanOrEqualTo(1);
     }
 }

@@ -6,6 +6,7 @@ import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.StockMachine;
+import io.queztl.e2e.support.Tool;
 import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.guests.stock.StockGuest;
 import io.queztl.guests.stock.StockModules;
@@ -19,11 +20,12 @@ import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -77,11 +79,8 @@ final class SavedGuest {
         List<String> line = Queztl.java(SavedGuest.class);
         line.addAll(List.of(folder.toString(), "" + cpus, command));
         line.addAll(List.of("" + from, "" + to, "" + millis));
-        Process process =
-                new ProcessBuilder(line).redirectError(ProcessBuilder.Redirect.INHERIT).start();
-        process.getOutputStream().close();
-        byte[] printed = process.getInputStream().readAllBytes();
-        return new Result(process.waitFor(), new String(printed, StandardCharsets.US_ASCII));
+        Queztl.Result result = Tool.result(new ProcessBuilder(line));
+        return new Result(result.status(), result.out());
     }
 
     /** Without disks. */
@@ -125,6 +124,15 @@ final class SavedGuest {
         }
     }
 
+    /** Returns when the time has passed or the machine has ended. */
+    static void letRun(VirtualMachine vm, long millis) {
+        long end = System.nanoTime() + millis * 1_000_000;
+        Awaitility.await()
+                .forever()
+                .pollInterval(Duration.ofMillis(20))
+                .until(() -> vm.ended() || System.nanoTime() - end >= 0);
+    }
+
     /** Saves a machine; false if it ends just then. */
     private static boolean isSaved(VirtualMachine vm, Path folder) throws Exception {
         try {
@@ -157,10 +165,7 @@ final class SavedGuest {
                 vm.save(guest.again(from));
             }
             vm.start();
-            long end = System.nanoTime() + Long.parseLong(arguments[5]) * 1_000_000;
-            while (!vm.ended() && System.nanoTime() < end) {
-                Thread.sleep(20);
-            }
+            letRun(vm, Long.parseLong(arguments[5]));
             if (!vm.ended() && isSaved(vm, guest.saved(Integer.parseInt(arguments[4])))) {
                 status = SAVED;
             } else {

@@ -1,6 +1,7 @@
 package io.queztl.e2e.snapshots;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.OwnFoldersFixture;
@@ -18,6 +19,7 @@ import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -60,6 +62,7 @@ class SnapshotTest extends OwnFoldersFixture {
 
     @Test
     @Journey("snapshots")
+    @Tag("kernel")
     void vmThatWasKilled_goesOnFromItsSnapshot_andSoDoCopies() throws Exception {
         done("run", "-d", "--name", "a", "--agent", "-c", "2", "--memory", "256M");
         done("exec", "-d", "a", "sh", "-c", CHAIN);
@@ -106,11 +109,9 @@ class SnapshotTest extends OwnFoldersFixture {
         Process first =
                 own.builder("run", "--name", "a", "--exec", count)
                         .redirectOutput(out.toFile())
-                        .redirectError(ProcessBuilder.Redirect.INHERIT)
+                        .redirectError(folder.resolve("errors").toFile())
                         .start();
-        while (first.isAlive() && Files.size(out) == 0) {
-            Thread.sleep(50);
-        }
+        await("output").until(() -> !first.isAlive() || Files.size(out) > 0);
         done("snapshot", "a", "s");
         Queztl.Result copy = own.run("restore", "s");
 

@@ -2,13 +2,16 @@ package io.queztl.e2e.snapshots;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
+import io.queztl.e2e.support.DirectCli;
 import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.guests.debian.DebianImage;
 import io.queztl.guests.stock.AptSources;
+import io.queztl.limits.Evidence;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
 import java.io.BufferedReader;
@@ -20,10 +23,12 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
@@ -50,18 +55,23 @@ class WarmStartTest {
     }
 
     private Process start(String... arguments) throws IOException {
+        return builder(arguments).start();
+    }
+
+    private ProcessBuilder builder(String... arguments) {
         List<String> line = new ArrayList<>(List.of("run"));
         line.addAll(List.of(arguments));
         ProcessBuilder builder =
                 new ProcessBuilder(Queztl.command(line.toArray(String[]::new)))
                         .redirectErrorStream(true);
         builder.environment().put("XDG_CACHE_HOME", folder.toString());
-        return builder.start();
+        return builder;
     }
 
     private static String end(Process process, int status) throws Exception {
         try (InputStream out = process.getInputStream()) {
             String text = new String(out.readAllBytes(), StandardCharsets.UTF_8);
+            Evidence.note(text);
             assertThat(process.waitFor()).as(text).isEqualTo(status);
             return text;
         }
@@ -110,6 +120,7 @@ class WarmStartTest {
     }
 
     @Test
+    @Tag("kernel")
     void guestsWithOtherDevices_shareOneEntry_andEachSeesItsOwn() throws Exception {
         String restart = "--on-reboot=restart";
         String look = LOG + "; cat /proc/sys/kernel/random/uuid; date +%s; ";
@@ -211,16 +222,21 @@ class WarmStartTest {
                         + " /etc/ssh/ssh_host_ed25519_key.pub; date +%s";
         List<List<String>> seen = new ArrayList<>();
         for (String name : List.of("warm-1", "warm-2")) {
-            Process process = start("--agent", "--name=" + name, "--hostname=" + name, "debian");
+            Process process =
+                    builder("--agent", "--name=" + name, "--hostname=" + name, "debian")
+                            .redirectOutput(folder.resolve(name + ".console").toFile())
+                            .start();
             try {
                 String[] exec = {
                     "exec", name, "sh", "-c", "systemctl is-active ssh || exit 3; " + look
                 };
-                Queztl.Result result = Queztl.run(exec);
-                while (result.status() != 0 && process.isAlive()) {
-                    Thread.sleep(1000);
-                    result = Queztl.run(exec);
-                }
+                Queztl.Result result =
+                        await("sshd")
+                                .atMost(Duration.ofHours(1))
+                                .pollInterval(Duration.ofSeconds(1))
+                                .until(
+                                        () -> DirectCli.USUAL.run(exec),
+                                        each -> each.status() == 0 || !process.isAlive());
                 List<String> lines = result.out().lines().toList();
                 assertThat(lines).as(result.toString()).hasSize(7).startsWith("active");
                 assertThat(lines.get(2)).isEqualTo(name);

@@ -9,6 +9,7 @@ import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.random.Seeds;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
@@ -84,8 +85,7 @@ class DiskCrashTest {
     @ParameterizedTest
     @CsvSource({"RAW, 1", "QCOW2, 1", "QCOW2, 2"})
     void killedVmm_losesNothingAcknowledged(ImageFormat format, int cpus) throws Exception {
-        long seed = System.nanoTime();
-        System.out.println("seed " + seed);
+        long seed = Seeds.seed("DiskCrashTest");
         Random random = new Random(seed);
         Path file = folder.resolve("disk");
         Images.create(file, format, SIZE, 4096, 3);
@@ -108,14 +108,15 @@ class DiskCrashTest {
     }
 
     /** Runs a VM until so many writes are acknowledged, and kills it; how many there were. */
-    private static int crash(String disk, int cpus, String script, long[] safe, int until)
+    private int crash(String disk, int cpus, String script, long[] safe, int until)
             throws Exception {
         Process vm =
                 new ProcessBuilder(
                                 Queztl.command(
                                         "run", "-c", "" + cpus, "--disk", disk, "--exec", script))
                         .redirectInput(Path.of("/dev/null").toFile())
-                        .redirectError(ProcessBuilder.Redirect.INHERIT)
+                        .redirectError(
+                                ProcessBuilder.Redirect.appendTo(folder.resolve("errors").toFile()))
                         .start();
         int count = 0;
         try (BufferedReader out = vm.inputReader(StandardCharsets.US_ASCII)) {

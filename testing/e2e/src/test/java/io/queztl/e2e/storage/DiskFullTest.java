@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.queztl.e2e.support.Queztl;
+import io.queztl.e2e.support.Tool;
 import io.queztl.images.disk.Images;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
@@ -52,7 +53,7 @@ class DiskFullTest {
             command[options.length + 2] = "tmpfs";
             command[options.length + 3] = "tmpfs";
             command[options.length + 4] = folder.toString();
-            return new ProcessBuilder(command).redirectErrorStream(true).start().waitFor() == 0;
+            return Tool.result(new ProcessBuilder(command)).status() == 0;
         } catch (Exception e) {
             return false;
         }
@@ -67,7 +68,7 @@ class DiskFullTest {
     @AfterEach
     void unmount() throws Exception {
         if (mounted) {
-            assertThat(new ProcessBuilder("umount", folder.toString()).start().waitFor()).isZero();
+            Tool.run("umount", folder.toString());
         }
     }
 

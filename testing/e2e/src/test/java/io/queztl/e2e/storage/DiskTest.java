@@ -1,7 +1,9 @@
 package io.queztl.e2e.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
+import io.queztl.e2e.support.DirectCli;
 import io.queztl.e2e.support.NbdExport;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
@@ -19,6 +21,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -151,10 +154,11 @@ class DiskTest {
         Process vm = own.builder(all.toArray(String[]::new)).redirectErrorStream(true).start();
         try (BufferedReader out = vm.inputReader()) {
             assertThat(out.readLine()).isEqualTo("up");
-            own.done("disk", "resize", "grow", "0", (SIZE >> 19) + "M");
+            DirectCli cli = DirectCli.of(own, Map.of());
+            cli.done("disk", "resize", "grow", "0", (SIZE >> 19) + "M");
             own.refused(12, "can only grow", "disk", "resize", "grow", "0", "1M");
             // The guest is there until the disk grows again.
-            own.done("disk", "resize", "grow", "0", (SIZE >> 19) + 1 + "M");
+            cli.done("disk", "resize", "grow", "0", (SIZE >> 19) + 1 + "M");
             assertThat(vm.waitFor()).isZero();
         } finally {
             vm.destroyForcibly();
@@ -191,11 +195,14 @@ class DiskTest {
         Path file = image(ImageFormat.QCOW2);
         Path socket = folder.resolve("export");
         String[] line = {"image", "serve", "--format=qcow2", "--socket=" + socket, "" + file};
-        Process serve = new OwnFolders(folder).builder(line).start();
+        Process serve =
+                new OwnFolders(folder)
+                        .builder(line)
+                        .redirectErrorStream(true)
+                        .redirectOutput(folder.resolve("serve.log").toFile())
+                        .start();
         try {
-            while (serve.isAlive() && !Files.exists(socket)) {
-                Thread.sleep(50);
-            }
+            await("the export's socket").until(() -> !serve.isAlive() || Files.exists(socket));
             Queztl.Result second = Queztl.run("run", "--disk", file + ",format=qcow2");
             assertThat(second.status()).isEqualTo(4);
             assertThat(second.err()).contains("is in use").hasLineCount(1);
@@ -213,7 +220,7 @@ class DiskTest {
                 Queztl.run("run", "--disk", "nbd+unix:///?socket=" + folder + "/none");
         assertThat(nobody.err()).contains("nbd+unix").hasLineCount(1);
         assertThat(nobody.status()).isEqualTo(4);
-        assertThat(Queztl.run("run", "--disk", "x,format=nbd").status()).isEqualTo(2);
+        DirectCli.usageError("--disk", "x,format=nbd");
         assertThat(Files.exists(folder.resolve("none"))).isFalse();
     }
 }

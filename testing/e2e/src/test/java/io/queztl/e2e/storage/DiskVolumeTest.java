@@ -1,6 +1,7 @@
 package io.queztl.e2e.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.cluster.ClusterFixture;
 import io.queztl.e2e.cluster.CountingVm;
@@ -20,10 +21,8 @@ class DiskVolumeTest extends ClusterFixture {
     }
 
     private void awaitVolumeOnlyOn(int node) throws Exception {
-        cluster()
-                .await(
-                        "one copy of the volume",
-                        () -> VolumeStore.of(cluster().home(3 - node)).find("etc") == null);
+        await("one copy of the volume")
+                .until(() -> VolumeStore.of(cluster().home(3 - node)).find("etc") == null);
         assertThat(VolumeStore.of(cluster().home(node)).get("etc").labels())
                 .containsEntry("k", "v");
     }

@@ -1,6 +1,7 @@
 package io.queztl.e2e.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
 import io.queztl.api.resource.VolumeInfo;
@@ -10,6 +11,7 @@ import io.queztl.e2e.support.ExampleImages;
 import io.queztl.e2e.support.LoopDisk;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.OwnFoldersFixture;
+import io.queztl.e2e.support.Tool;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.oci.RootDisk;
 import io.queztl.images.disk.DiskImage;
@@ -27,6 +29,7 @@ import io.queztl.store.vm.VmStore;
 import io.queztl.store.volume.VolumeStore;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
+import io.queztl.testkit.random.Seeds;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -48,8 +51,10 @@ import org.junit.jupiter.api.Test;
  * stopped, the device under their file system is copied, and the copy is mounted and examined.
  */
 class PowerCutTest extends OwnFoldersFixture {
-    private static final long SEED = Long.getLong("seed", 31);
+
     private static final Path BUSYBOX = Path.of("/bin/busybox");
+
+    private final long seed = Seeds.seed("PowerCutTest");
 
     @Test
     void threeCuts_loseNothingThatWasAcknowledged() throws Exception {
@@ -65,17 +70,17 @@ class PowerCutTest extends OwnFoldersFixture {
     private void cut(int cuts) throws Exception {
         Prerequisites.require(
                 Files.isWritable(Path.of("/dev/loop-control"))
-                        && LoopDisk.run("id", "-u").equals("0\n"),
+                        && Tool.run("id", "-u").equals("0\n"),
                 "root and loop devices");
-        System.out.println("seed " + SEED);
+
         own.done("run", "--exec", "true"); // fetches the kernel
         HttpServer registry = ExampleImages.serve(BUSYBOX);
         String image = "127.0.0.1:%d/example:1".formatted(registry.getAddress().getPort());
         try (LoopDisk disk = LoopDisk.create(folder.resolve("disk"), folder.resolve("live"))) {
             try {
                 linkKernels(disk);
-                Process vm =
-                        start(
+                Tool.run(
+                        on(
                                 disk,
                                 "run",
                                 "-d",
@@ -83,12 +88,13 @@ class PowerCutTest extends OwnFoldersFixture {
                                 StoreWorkload.RUNNING,
                                 image,
                                 "sleep",
-                                "1d");
-                String said =
-                        new String(vm.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-                assertThat(vm.waitFor()).as(said).isZero();
-                assertThat(start(disk, "daemon").inputReader().readLine()).contains("queztld");
-                cut(cuts, disk, new StoreWorkload(folder, image, SEED));
+                                "1d"));
+                Path log = folder.resolve("daemon.log");
+                Process daemon = on(disk, "daemon").redirectOutput(log.toFile()).start();
+                await("the daemon")
+                        .failFast(() -> !daemon.isAlive())
+                        .until(() -> Files.readString(log).contains("queztld"));
+                cut(cuts, disk, new StoreWorkload(folder, image, seed));
             } finally {
                 registry.stop(0);
                 OwnFolders.endProcesses(folder);
@@ -106,15 +112,17 @@ class PowerCutTest extends OwnFoldersFixture {
                     return true;
                 });
         Thread.ofPlatform().daemon().start(work);
-        Random random = new Random(SEED);
+        Random random = new Random(seed);
         Map<String, Boolean> expected = Map.of();
         for (int cut = 1; cut <= cuts; cut++) {
             int changes = 2 + random.nextInt(6);
             workload.begun.drainPermits();
-            while (!workload.begun.tryAcquire(changes, 1, TimeUnit.SECONDS)) {
-                if (work.isDone()) {
-                    work.get(); // throws why
-                }
+            await("more changes")
+                    .until(() ->
+                            workload.begun.tryAcquire(changes, 1, TimeUnit.SECONDS)
+                                    || work.isDone());
+            if (work.isDone()) {
+                work.get(); // throws why
             }
             Thread.sleep(random.nextInt(1 << 2 + random.nextInt(9)));
             for (long pid : signal("-STOP")) {
@@ -134,7 +142,7 @@ class PowerCutTest extends OwnFoldersFixture {
                 try (LoopDisk after =
                         LoopDisk.open(folder.resolve("cut"), folder.resolve("after"))) {
                     Set<String> found = contents(environment(after));
-                    String when = "cut %d of seed %d".formatted(cut, SEED);
+                    String when = "cut %d of seed %d".formatted(cut, seed);
                     assertThat(found).as(when).contains("CONTAINER " + StoreWorkload.RUNNING);
                     expected.forEach((key, exists) ->
                             assertThat(found.contains(key))
@@ -214,22 +222,23 @@ class PowerCutTest extends OwnFoldersFixture {
         }
     }
 
-    private Process start(LoopDisk disk, String... arguments) throws IOException {
+    private ProcessBuilder on(LoopDisk disk, String... arguments) {
         ProcessBuilder builder = own.builder(arguments).redirectErrorStream(true);
         builder.environment().putAll(environment(disk));
-        return builder.start();
+        return builder;
     }
 
     /** A signal is delivered later; until then, a daemon could still begin the next change. */
-    private static void awaitStopped(long pid) throws InterruptedException {
-        Path stat = Path.of("/proc/" + pid, "stat");
-        try {
-            while (!Files.readString(stat).matches("(?s).*\\) [TZ] .*")) {
-                Thread.sleep(1);
-            }
-        } catch (IOException e) {
-            // The process has ended.
-        }
+    private static void awaitStopped(long pid) {
+        await("process " + pid + " stops")
+                .until(() -> {
+                    try {
+                        return Files.readString(Path.of("/proc/" + pid, "stat"))
+                                .matches("(?s).*\\) [TZ] .*");
+                    } catch (IOException e) {
+                        return true; // The process has ended.
+                    }
+                });
     }
 
     /** Signals the processes that have this test's runtime folder, and returns their pids. */
@@ -249,7 +258,7 @@ class PowerCutTest extends OwnFoldersFixture {
                 // It has ended, or is a thread of the kernel.
             }
         }
-        LoopDisk.run(words.toArray(String[]::new));
+        Tool.run(words.toArray(String[]::new));
         return pids;
     }
 }

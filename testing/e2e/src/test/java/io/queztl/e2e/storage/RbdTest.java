@@ -1,12 +1,14 @@
 package io.queztl.e2e.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.Disk;
 import io.queztl.Vm;
 import io.queztl.VmBuilder;
 import io.queztl.VmHost;
 import io.queztl.e2e.cluster.TestCluster;
+import io.queztl.e2e.support.DirectCli;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.images.disk.Ceph;
@@ -43,19 +45,20 @@ class RbdTest {
     private static final String COUNT =
             "n=0; while echo $n | dd of=/dev/vda seek=$n conv=sync,fsync 2>/dev/null; do echo number $n; n=$((n + 1)); sleep 0.05; done; echo failed";
 
-    private static final Duration PATIENCE =
-            Duration.ofSeconds(Integer.getInteger("queztl.test.patience", 300));
-
     @TempDir static Path folder;
     private static TestCeph server;
     private static Ceph ceph;
     private static OwnFolders queztl;
+
+    /** For commands that start no runner. */
+    private static DirectCli cli;
 
     @BeforeAll
     static void startCeph() throws Exception {
         server = TestCeph.start(folder.resolve("ceph"));
         ceph = new Ceph(server.environment());
         queztl = with("QUEZTL_CEPH_TIMEOUT=15");
+        cli = DirectCli.of(queztl, server.environment());
     }
 
     @AfterEach
@@ -107,21 +110,18 @@ class RbdTest {
     }
 
     /** Waits until a VM's log satisfies a condition, and returns it. */
-    private static String awaitLog(OwnFolders on, String vm, Predicate<String> condition)
-            throws Exception {
-        long end = System.nanoTime() + PATIENCE.toNanos();
-        while (true) {
-            Queztl.Result logs = on.run("logs", vm);
-            String log = logs.out() + logs.err();
-            if (condition.test(log)) {
-                return log;
-            }
-            assertThat(System.nanoTime() - end).as(log).isNegative();
-            Thread.sleep(2000);
-        }
+    private static String awaitLog(OwnFolders on, String vm, Predicate<String> condition) {
+        return await("the log of " + vm)
+                .pollInterval(Duration.ofMillis(500))
+                .until(
+                        () -> {
+                            Queztl.Result logs = on.run("logs", vm);
+                            return logs.out() + logs.err();
+                        },
+                        condition);
     }
 
-    private static void awaitProgress(OwnFolders on, String vm) throws Exception {
+    private static void awaitProgress(OwnFolders on, String vm) {
         long before = counted(awaitLog(on, vm, _ -> true));
         assertThat(awaitLog(on, vm, log -> counted(log) > before + 2 || log.contains("failed")))
                 .doesNotContain("failed");
@@ -153,37 +153,37 @@ class RbdTest {
         String write = "echo %s | dd of=/dev/vda seek=%d conv=sync,fsync";
         queztl.done("image", "create", disk, "16M");
         queztl.done(run("data", disk, "sleep 100000"));
-        queztl.done("exec", "data", "sh", "-c", write.formatted("before", 0));
+        cli.done("exec", "data", "sh", "-c", write.formatted("before", 0));
         assertThat(Files.readString(Path.of("/proc/" + holder(disk).pid(), "status")))
                 .containsPattern("Seccomp:\\s+2");
 
-        queztl.done("snapshot", "data", "first");
-        queztl.done("disk", "snapshot", disk + "@one");
+        cli.done("snapshot", "data", "first");
+        cli.done("disk", "snapshot", disk + "@one");
         queztl.done("disk", "clone", disk + "@one", "rbd:vms/copy");
-        queztl.done("disk", "resize", "data", "0", "32M");
+        cli.done("disk", "resize", "data", "0", "32M");
         String grown =
                 "until [ $(blockdev --getsize64 /dev/vda) = 33554432 ]; do sleep 0.1; done; ";
-        queztl.done(
+        cli.done(
                 "exec",
                 "data",
                 "sh",
                 "-c",
                 grown + write.formatted("after", 0) + " && " + write.formatted("end", 65535));
-        assertThat(queztl.done("image", "info", disk))
+        assertThat(cli.done("image", "info", disk))
                 .contains("virtual-size: 33554432", "snapshots: one", "locked-by: process ");
         queztl.refused(9, "is in use by process", "disk", "rollback", disk + "@one");
-        queztl.done("snapshot", "data", "second");
+        cli.done("snapshot", "data", "second");
         queztl.refused(12, "writes a disk on RBD", "restore", "--into", "data", "second");
         queztl.done("restore", "-d", "--name", "saved", "second");
         assertThat(
-                        queztl.done(
+                        cli.done(
                                 "exec",
                                 "saved",
                                 "sh",
                                 "-c",
                                 "head -n 1 /dev/vda; " + write.formatted("copy", 0)))
                 .isEqualTo("after\n");
-        queztl.done("stop", "--force", "data");
+        cli.done("stop", "--force", "data");
         assertThat(List.of(sector(disk, 0), sector(disk, 65535))).containsExactly("after", "end");
 
         String both = "head -n 1 /dev/vda; head -n 1 /dev/vdb; blkdiscard /dev/vda";
@@ -199,14 +199,14 @@ class RbdTest {
                 .isEqualToIgnoringWhitespace("before before");
         assertThat(sector("rbd:vms/copy", 0)).isEmpty();
 
-        queztl.done("disk", "rollback", disk + "@one");
+        cli.done("disk", "rollback", disk + "@one");
         Path file = folder.resolve("exported.qcow2");
-        queztl.done("image", "convert", disk, file.toString());
-        queztl.done("image", "convert", file.toString(), "rbd:vms/imported");
+        cli.done("image", "convert", disk, file.toString());
+        cli.done("image", "convert", file.toString(), "rbd:vms/imported");
         assertThat(sector("rbd:vms/imported", 0)).isEqualTo("before");
-        assertThat(queztl.done("disk", "ls", "--snapshots", disk)).isEqualTo(disk + "@one\n");
-        queztl.done("disk", "rm", "--snapshots", disk);
-        assertThat(queztl.done("disk", "ls", "rbd:vms").lines())
+        assertThat(cli.done("disk", "ls", "--snapshots", disk)).isEqualTo(disk + "@one\n");
+        cli.done("disk", "rm", "--snapshots", disk);
+        assertThat(cli.done("disk", "ls", "rbd:vms").lines())
                 .contains("rbd:vms/copy")
                 .doesNotContain(disk);
     }
@@ -364,8 +364,11 @@ class RbdTest {
             Path reached = cluster.checkpoints().resolve("target-go.reached");
             Path said = folder.resolve("migrate.err");
             Process failing =
-                    node.builder("migrate", "moving", "node2").redirectError(said.toFile()).start();
-            cluster.await("the target", () -> Files.exists(reached) || !failing.isAlive());
+                    node.builder("migrate", "moving", "node2")
+                            .redirectErrorStream(true)
+                            .redirectOutput(said.toFile())
+                            .start();
+            await("the target").until(() -> Files.exists(reached) || !failing.isAlive());
             assertThat(reached).as(Files.readString(said)).exists();
             assertThat(ceph.describe(RbdName.parse(disk)).holder()).isNull();
             ProcessHandle.of(Long.parseLong(Files.readString(reached)))

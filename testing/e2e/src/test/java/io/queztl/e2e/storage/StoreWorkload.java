@@ -3,7 +3,7 @@ package io.queztl.e2e.storage;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.json.Json;
-import io.queztl.e2e.support.LoopDisk;
+import io.queztl.e2e.support.Tool;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.Channels;
@@ -112,7 +112,7 @@ final class StoreWorkload {
             String step = way == 2 ? "COPY Dockerfile /" : "ENV A=";
             Files.writeString(
                     context.resolve("Dockerfile"), "FROM %s\n%s%s\n".formatted(image, step, name));
-            LoopDisk.run("tar", "-C", context.toString(), "-cf", context + ".tar", "Dockerfile");
+            Tool.run("tar", "-C", context.toString(), "-cf", context + ".tar", "Dockerfile");
             byte[] tar = Files.readAllBytes(Path.of(context + ".tar"));
             assertThat(ask("docker-engine", "POST /build?t=" + name, tar))
                     .doesNotContain("errorDetail");

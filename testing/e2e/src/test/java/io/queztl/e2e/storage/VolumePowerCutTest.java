@@ -29,13 +29,16 @@ class VolumePowerCutTest extends OwnFoldersFixture {
     void syncedWrites_survive() throws Exception {
         Prerequisites.require(
                 Files.isWritable(Path.of("/dev/loop-control"))
-                        && LoopDisk.run("id", "-u").equals("0\n"),
+                        && Tool.run("id", "-u").equals("0\n"),
                 "root and loop devices");
         String synced;
         try (LoopDisk disk = LoopDisk.create(folder.resolve("disk"), folder.resolve("live"))) {
             try {
                 Tool.run(on(disk, "volume", "create", "data"));
-                Process vm = on(disk, "run", "-v", "data:/data", "--exec", WRITE).start();
+                Process vm =
+                        on(disk, "run", "-v", "data:/data", "--exec", WRITE)
+                                .redirectError(folder.resolve("errors").toFile())
+                                .start();
                 synced = vm.inputReader().readLine();
                 disk.copyTo(folder.resolve("cut"));
             } finally {

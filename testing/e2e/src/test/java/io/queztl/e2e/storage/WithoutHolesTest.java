@@ -1,6 +1,7 @@
 package io.queztl.e2e.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.sun.net.httpserver.HttpServer;
@@ -87,12 +88,9 @@ class WithoutHolesTest {
         bindfs = server.pid();
         HttpServer registry = ExampleImages.serve(Path.of("/bin/busybox"));
         try {
-            while (!Files.exists(mount.resolve("mounted"))) {
-                assertThat(server.isAlive())
-                        .as(Files.readString(folder.resolve("bindfs.log")))
-                        .isTrue();
-                Thread.sleep(50);
-            }
+            await("the mount")
+                    .failFast("bindfs has ended", () -> !server.isAlive())
+                    .until(() -> Files.exists(mount.resolve("mounted")));
             useFolders(mount);
             copyInEachWay("127.0.0.1:%d/os:1".formatted(registry.getAddress().getPort()));
             damageSilently(mount.resolve("data/queztl/snapshots/imported/disk0.base.raw"));

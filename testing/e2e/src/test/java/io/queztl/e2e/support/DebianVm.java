@@ -1,5 +1,7 @@
 package io.queztl.e2e.support;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.queztl.limits.Ports;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -9,15 +11,21 @@ import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
+import org.awaitility.Awaitility;
+import org.awaitility.core.ConditionFactory;
 
 /** A VM with a Debian in it, in a process of its own, that is reached by console and ssh. */
 public final class DebianVm implements AutoCloseable {
-    private static final int POLL_MILLIS = 500;
+    private static final Duration POLL = Duration.ofMillis(200);
+
+    /** The status of ssh itself, such as when no server listens yet. */
+    private static final int SSH_FAILED = 255;
 
     private final String name;
     private final Path folder;
@@ -98,60 +106,45 @@ public final class DebianVm implements AutoCloseable {
     }
 
     /** Waits until the console has printed a text. */
-    public void await(String text, int minutes) throws IOException, InterruptedException {
-        long end = System.nanoTime() + TimeUnit.MINUTES.toNanos(minutes);
-        while (!printed().contains(text)) {
-            if (!process.isAlive() || System.nanoTime() - end > 0) {
-                throw new AssertionError("'" + text + "' does not come: " + printed());
-            }
-            Thread.sleep(POLL_MILLIS);
-        }
+    public void await(String text, int minutes) throws IOException {
+        patience("'" + text + "' on the console", minutes)
+                .until(() -> !process.isAlive() || printed().contains(text));
+        assertThat(printed()).contains(text);
+    }
+
+    private static ConditionFactory patience(String what, int minutes) {
+        return Awaitility.await(what).atMost(Duration.ofMinutes(minutes)).pollInterval(POLL);
     }
 
     /** Runs a command in the guest as root by ssh, once its server is there; what it prints. */
-    public Queztl.Result ssh(String command, int minutes) throws IOException, InterruptedException {
+    public Queztl.Result ssh(String command, int minutes) {
         return ssh("root", command, minutes);
     }
 
     /** As a user. */
-    public Queztl.Result ssh(String user, String command, int minutes)
+    public Queztl.Result ssh(String user, String command, int minutes) {
+        return patience("the guest's ssh server", minutes)
+                .until(
+                        () -> sshOnce(user, command),
+                        result -> result.status() != SSH_FAILED || !process.isAlive());
+    }
+
+    private Queztl.Result sshOnce(String user, String command)
             throws IOException, InterruptedException {
-        long end = System.nanoTime() + TimeUnit.MINUTES.toNanos(minutes);
-        while (true) {
-            Path errors = folder.resolve(name + ".ssh");
-            Process ssh =
-                    new ProcessBuilder(
-                                    "ssh",
-                                    "-q",
-                                    "-F",
-                                    "none",
-                                    "-i",
-                                    key().toString(),
-                                    "-p",
-                                    Integer.toString(port),
-                                    "-o",
-                                    "BatchMode=yes",
-                                    "-o",
-                                    "IdentitiesOnly=yes",
-                                    "-o",
-                                    "ConnectTimeout=60",
-                                    "-o",
-                                    "StrictHostKeyChecking=accept-new",
-                                    "-o",
-                                    "UserKnownHostsFile=" + folder.resolve(name + ".hosts"),
-                                    user + "@127.0.0.1",
-                                    command)
-                            .redirectInput(Path.of("/dev/null").toFile())
-                            .redirectError(errors.toFile())
-                            .start();
-            String out = new String(ssh.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-            int status = ssh.waitFor();
-            // 255 is ssh's own: there is nobody yet.
-            if (status != 255 || System.nanoTime() - end > 0 || !process.isAlive()) {
-                return new Queztl.Result(status, out, Files.readString(errors));
-            }
-            Thread.sleep(POLL_MILLIS);
-        }
+        return Tool.result(
+                new ProcessBuilder(
+                        "ssh",
+                        "-q",
+                        "-Fnone",
+                        "-i" + key(),
+                        "-p" + port,
+                        "-oBatchMode=yes",
+                        "-oIdentitiesOnly=yes",
+                        "-oConnectTimeout=60",
+                        "-oStrictHostKeyChecking=accept-new",
+                        "-oUserKnownHostsFile=" + folder.resolve(name + ".hosts"),
+                        user + "@127.0.0.1",
+                        command));
     }
 
     /** Presses the power button. */

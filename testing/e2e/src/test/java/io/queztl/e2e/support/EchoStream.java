@@ -1,6 +1,7 @@
 package io.queztl.e2e.support;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.net.Socket;
@@ -39,11 +40,9 @@ public final class EchoStream implements AutoCloseable {
     /** Waits for further blocks; throws what has ended the stream. */
     public void awaitProgress() throws Exception {
         long goal = blocks.get() + 10;
-        while (blocks.get() < goal) {
-            if (task.isDone()) {
-                task.get();
-            }
-            Thread.sleep(10);
+        await("echoed blocks").until(() -> blocks.get() >= goal || task.isDone());
+        if (blocks.get() < goal) {
+            task.get();
         }
     }
 

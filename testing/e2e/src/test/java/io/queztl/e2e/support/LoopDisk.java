@@ -1,9 +1,6 @@
 package io.queztl.e2e.support;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -12,15 +9,15 @@ import java.util.List;
 public record LoopDisk(Path file, Path mount) implements AutoCloseable {
     /** Makes and mounts an empty one. */
     public static LoopDisk create(Path file, Path mount) throws Exception {
-        run("truncate", "-s", "4G", file.toString());
-        run(Tool.find("mkfs.ext4").toString(), "-q", "-J", "size=8", file.toString());
+        Tool.run("truncate", "-s", "4G", file.toString());
+        Tool.run(Tool.find("mkfs.ext4").toString(), "-q", "-J", "size=8", file.toString());
         return open(file, mount);
     }
 
     /** Mounts one, which replays its journal. */
     public static LoopDisk open(Path file, Path mount) throws Exception {
         Files.createDirectories(mount);
-        run("mount", "-o", "loop,discard,noatime", file.toString(), mount.toString());
+        Tool.run("mount", "-o", "loop,discard,noatime", file.toString(), mount.toString());
         return new LoopDisk(file, mount);
     }
 
@@ -29,12 +26,12 @@ public record LoopDisk(Path file, Path mount) implements AutoCloseable {
      * after a power cut. The copy is repeated until the device saw no write during it.
      */
     public void copyTo(Path target) throws Exception {
-        String device = run("findmnt", "-n", "-o", "SOURCE", "-M", mount.toString()).strip();
+        String device = Tool.run("findmnt", "-n", "-o", "SOURCE", "-M", mount.toString()).strip();
         Path counters = Path.of("/sys/block").resolve(Path.of(device).getFileName() + "/stat");
         String before;
         do {
             before = writes(counters);
-            run("cp", "--sparse=always", file.toString(), target.toString());
+            Tool.run("cp", "--sparse=always", file.toString(), target.toString());
         } while (!before.endsWith(" 0") || !before.equals(writes(counters)));
     }
 
@@ -44,18 +41,10 @@ public record LoopDisk(Path file, Path mount) implements AutoCloseable {
         return fields.get(4) + " " + fields.get(11) + " " + fields.get(8);
     }
 
-    /** The output of a program that must succeed. */
-    public static String run(String... words) throws IOException, InterruptedException {
-        Process process = new ProcessBuilder(words).redirectErrorStream(true).start();
-        String out = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        assertThat(process.waitFor()).as("%s: %s", List.of(words), out).isZero();
-        return out;
-    }
-
     @Override
     public void close() throws IOException {
         try {
-            run("umount", "-l", mount.toString());
+            Tool.run("umount", "-l", mount.toString());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

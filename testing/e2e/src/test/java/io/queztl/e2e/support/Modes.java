@@ -13,4 +13,20 @@ public final class Modes {
                 ? Stream.of(ExecutionMode.values())
                 : Stream.of(ExecutionMode.byDefault());
     }
+
+    /** The wanted modes that hosts use by default: one with machine code, and one without. */
+    public static Stream<ExecutionMode> usual() {
+        return wanted().filter(Modes::isUsual);
+    }
+
+    /** The other wanted modes, in which soaks repeat the suites. */
+    public static Stream<ExecutionMode> unusual() {
+        return wanted().filter(mode -> !isUsual(mode));
+    }
+
+    private static boolean isUsual(ExecutionMode mode) {
+        return System.getProperty(ExecutionMode.PROPERTY) != null
+                || mode == ExecutionMode.AUTO
+                || mode == ExecutionMode.MIXED;
+    }
 }

@@ -1,6 +1,5 @@
 package io.queztl.e2e.support;
 
-import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.queztl.testkit.Prerequisites;
@@ -10,8 +9,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.awaitility.Awaitility;
 
 /** A network namespace of the host, with nothing but its own loopback interface. */
 public final class Namespace implements AutoCloseable {
@@ -56,20 +55,9 @@ public final class Namespace implements AutoCloseable {
     }
 
     /** Waits until a command succeeds in it. */
-    public void await(String... command) throws IOException, InterruptedException {
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(300);
-        while (true) {
-            Process process =
-                    new ProcessBuilder(inside(List.of(command)))
-                            .redirectErrorStream(true)
-                            .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-                            .start();
-            if (process.waitFor() == 0) {
-                return;
-            }
-            assertThat(System.nanoTime()).as(List.of(command).toString()).isLessThan(end);
-            Thread.sleep(100);
-        }
+    public void await(String... command) {
+        ProcessBuilder builder = new ProcessBuilder(inside(List.of(command)));
+        Awaitility.await(String.join(" ", command)).until(() -> Tool.result(builder).status() == 0);
     }
 
     @Override

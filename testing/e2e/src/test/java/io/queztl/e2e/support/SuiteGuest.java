@@ -78,9 +78,12 @@ public record SuiteGuest(Map<String, List<String>> values) {
         } finally {
             status = process.destroyForcibly().waitFor();
         }
-        return new Queztl.Result(
-                status,
-                new String(Files.readAllBytes(out), StandardCharsets.UTF_8),
-                new String(Files.readAllBytes(errors), StandardCharsets.UTF_8));
+        Queztl.Result result =
+                new Queztl.Result(
+                        status,
+                        new String(Files.readAllBytes(out), StandardCharsets.UTF_8),
+                        new String(Files.readAllBytes(errors), StandardCharsets.UTF_8));
+        result.note(command);
+        return result;
     }
 }

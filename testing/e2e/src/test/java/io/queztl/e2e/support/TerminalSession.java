@@ -3,6 +3,7 @@ package io.queztl.e2e.support;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.process.ShellText;
+import io.queztl.limits.Evidence;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -36,6 +37,7 @@ public final class TerminalSession {
         while (!seen.toString().contains(text) && (b = session.getInputStream().read()) >= 0) {
             seen.append((char) b);
         }
+        Evidence.note("terminal: " + seen);
         assertThat(seen.toString()).contains(text);
     }
 }
