@@ -75,7 +75,7 @@
     <lint.more></lint.more>
     <!-- Most test JVMs end before the optimizing compiler pays off; it adds a third to their CPU time. -->
     <test.jit>-XX:TieredStopAtLevel=1</test.jit>
-    <!-- Maven tests a module only after those below it, so the slow ones set 2 to keep both cores busy. -->
+    <!-- Maven tests a module only after those below it, so the slow ones set more to keep both cores busy. -->
     <test.forks>1</test.forks>
     <!-- scripts/test.sh chooses the set of unit tests by this. -->
     <queztl.unit.groups></queztl.unit.groups>

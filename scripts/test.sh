@@ -53,6 +53,8 @@ set_up() {
     for part in commands daemons package; do
         scripts/test-setup.sh $part || true
     done
+    # The unit tests of --rest mostly wait, which leaves time for DistroBootTest's disk.
+    [ "$set" != rest ] || testing/e2e/suites/build.sh cloud-image trixie || true
 }
 
 # Prints the most costly classes and the totals. Fails if no test has run.

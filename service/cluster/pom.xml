@@ -4,7 +4,7 @@
   <parent><groupId>io.queztl</groupId><artifactId>queztl-parent</artifactId><version>${revision}</version><relativePath>../../pom.xml</relativePath></parent>
   <artifactId>queztl-cluster</artifactId>
   <name>Queztl cluster</name>
-  <properties><test.forks>2</test.forks></properties>
+  <properties><test.forks>3</test.forks></properties>
   <dependencies>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-node</artifactId></dependency>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-ratis</artifactId></dependency>

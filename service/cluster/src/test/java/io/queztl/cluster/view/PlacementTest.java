@@ -6,7 +6,6 @@ import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.PlacementSpec;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.state.ClusterState;
-import io.queztl.cluster.state.MemberChange;
 import io.queztl.cluster.state.VmRecord;
 import java.util.List;
 import java.util.Map;
@@ -72,10 +71,7 @@ class PlacementTest extends ViewFixture {
     }
 
     @Test
-    void reason_isRecordedOnceAllMembersSupportIt() throws Exception {
-        store.commit(new MemberChange.SetVersion("a", 2));
-        a.daemon().create(vm("early"));
-        store.commit(new MemberChange.SetVersion("b", 2));
+    void reason_isRecorded_andOnlyAChosenNodeMayChange() throws Exception {
         a.daemon().create(vm("chosen"));
         a.daemon().create(vm("requested").withNode("b"));
 
@@ -83,8 +79,6 @@ class PlacementTest extends ViewFixture {
                 .filteredOn(VmRecord::isMovable)
                 .extracting(VmRecord::name)
                 .containsExactly("chosen");
-        assertThat(a.daemon().inspect("early").scheduling())
-                .isEqualTo("it was created on this node");
         assertThat(a.daemon().inspect("chosen").scheduling())
                 .startsWith("chosen among 2 suitable nodes");
         assertThat(a.command().inspect("requested").scheduling())

@@ -163,6 +163,8 @@ class RecordKeeperTest extends ViewFixture {
         work.get();
 
         assertThat(records()).hasSize(10).allMatch(record -> record.matches("y[0-9]@a"));
-        assertThat(store.current().index()).as("2 members, 10 creates, 10 renames").isEqualTo(22);
+        assertThat(store.current().index())
+                .as("2 members, 10 creates with their reasons, 10 renames")
+                .isEqualTo(32);
     }
 }

@@ -271,8 +271,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         Path work = WorkFolder.make(folder, "apt");
         try {
             files.write(work);
-            // A backup may hold a kernel that lacks drivers; it is restored, and replaced at its
-            // use.
+            // An old backup's kernel may lack drivers. Its first use replaces it.
             if (!(readAny(work) instanceof StockGuest guest)
                     || !StockModules.complete(guest.modules)) {
                 throw new IOException("the files of the stock kernel are incomplete");

@@ -14,6 +14,7 @@ import io.queztl.e2e.support.ServedNodes;
 import io.queztl.e2e.support.ThroughLauncher;
 import io.queztl.e2e.support.TinyKernel;
 import io.queztl.e2e.support.Tool;
+import io.queztl.limits.Subnets;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
@@ -33,7 +34,6 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -51,7 +51,7 @@ class SecretsTest {
 
     @TempDir Path folder = Path.of("");
 
-    private final String subnet = "127.56.%d.".formatted(ThreadLocalRandom.current().nextInt(256));
+    private final String subnet = Subnets.reserve();
     private final Map<String, String> secrets = new LinkedHashMap<>();
     private final String registryPassword = secret("the registry's password");
     private final String bearer = secret("the registry's token");

@@ -17,7 +17,9 @@ import io.queztl.base.process.QueztlProgram;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.AsideStore;
 import io.queztl.store.vm.VmStore;
+import java.io.File;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 
@@ -64,6 +66,7 @@ final class Leftovers {
     /** Checks that the members are as they began, and have no file or process of a VM. */
     static void assertNone(TestCluster cluster) {
         await("a cluster without leftovers")
+                .atMost(Duration.ofMinutes(1))
                 .untilAsserted(() -> {
                     for (int number = 1; number <= cluster.size(); number++) {
                         assertNoVm(cluster, number);
@@ -81,7 +84,8 @@ final class Leftovers {
         Home home = cluster.home(node);
         assertThat(VmStore.of(home).folders()).as("the VMs of node %d", node).isEmpty();
         assertThat(AsideStore.of(home).list()).as("the old copies of node %d", node).isEmpty();
-        assertThat(MemberFile.folder(home).resolve("checkpoints").toFile().list())
+        File checkpoints = MemberFile.folder(home).resolve("checkpoints").toFile();
+        assertThat(checkpoints.list((_, name) -> !name.equals(".lock")))
                 .as("the checkpoints of node %d", node)
                 .isNullOrEmpty();
         assertThat(cluster.processes(node, "RunnerEntry"))

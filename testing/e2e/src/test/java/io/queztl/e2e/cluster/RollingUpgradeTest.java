@@ -1,16 +1,18 @@
 package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.CheckpointInfo;
 import io.queztl.base.QueztlVersion;
-import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.ProcessText;
 import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.PreviousRelease;
 import io.queztl.e2e.support.ServedNodes;
+import io.queztl.limits.Evidence;
+import io.queztl.limits.Subnets;
 import io.queztl.node.Nodes;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
@@ -19,12 +21,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Callable;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -37,18 +36,13 @@ import org.junit.jupiter.api.Test;
 class RollingUpgradeTest {
     private static final List<String> NODES = List.of("a", "b", "c");
     private static final String NEW = QueztlVersion.TEXT;
-    private static final Duration PATIENCE = Duration.ofMinutes(10);
 
-    // Short, because the paths of sockets are limited.
-    private final Path folder = Files.createTempDirectory(Path.of("/tmp"), "qu");
-    private final String subnet = "127.98.%d.".formatted(ThreadLocalRandom.current().nextInt(250));
-
-    RollingUpgradeTest() throws IOException {}
+    private final Path folder = Evidence.newFolder();
+    private final String subnet = Subnets.reserve();
 
     @AfterEach
     void removeNodes() {
         NODES.forEach(this::cutPower);
-        FileTrees.deleteQuietly(folder);
     }
 
     private OwnFolders on(String node) {
@@ -86,9 +80,12 @@ class RollingUpgradeTest {
 
     /** A daemon and its link start each other again. */
     private void cutPower(String node) {
-        while (!processes(node).isEmpty()) {
-            processes(node).forEach(ProcessHandle::destroyForcibly);
-        }
+        await("the end of the processes of " + node)
+                .until(() -> {
+                    List<ProcessHandle> left = processes(node);
+                    left.forEach(ProcessHandle::destroyForcibly);
+                    return left.isEmpty();
+                });
     }
 
     /** Does what docs/use/cluster.md says. */
@@ -98,18 +95,10 @@ class RollingUpgradeTest {
         for (ProcessHandle each : processes(node)) {
             if (ProcessText.commandLine(each).contains("daemon")) {
                 each.destroy();
-                await("the end of the daemon", () -> ProcessText.environment(each).isEmpty());
+                await("the end of the daemon").until(() -> ProcessText.environment(each).isEmpty());
             }
         }
         done(node, "cluster status");
-    }
-
-    private void await(String what, Callable<Boolean> condition) throws Exception {
-        long end = System.nanoTime() + PATIENCE.toNanos();
-        while (!condition.call()) {
-            assertThat(end - System.nanoTime()).as(what).isPositive();
-            Thread.sleep(1000);
-        }
     }
 
     /** Waits until a node shows these versions of a, b and c. */
@@ -121,9 +110,8 @@ class RollingUpgradeTest {
                     ".*\"reachable\": ?true[^}]*\"version\": ?\"\\Q%s\\E\"".formatted(versions[i]));
             text.append("\n%s .* ready +\\Q%s\\E  .*".formatted(NODES.get(i), versions[i]));
         }
-        await(
-                "the versions " + List.of(versions),
-                () -> done(node, "cluster status --json").matches(json + ".*"));
+        await("the versions " + List.of(versions))
+                .until(() -> done(node, "cluster status --json").matches(json + ".*"));
         assertThat(done(node, "cluster status")).containsPattern(text.toString());
     }
 
@@ -146,15 +134,14 @@ class RollingUpgradeTest {
         done(from, "exec db sh -c", "echo " + from + " >/written; busybox sync");
         Instant written = Instant.now();
         done(from, "cluster label " + to + " db");
-        await(
-                "a checkpoint",
-                () ->
+        await("a checkpoint")
+                .until(() ->
                         Nodes.of(home(from)).get("db").checkpoint() instanceof CheckpointInfo last
                                 && last.nodes().contains(to)
                                 && Instant.parse(last.taken()).isAfter(written));
         done(from, "cluster label " + from + " --rm db");
         cutPower(from);
-        await("the failover to " + to, () -> runs(to, "db"));
+        await("the failover to " + to).until(() -> runs(to, "db"));
         assertThat(done(to, "exec db busybox cat /written")).isEqualTo(from + "\n");
     }
 

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * time from other tests, so it is stopped after a while without use.
  */
 final class SharedCluster implements AutoCloseable {
-    private static final int IDLE_SECONDS = 240;
+    private static final int IDLE_SECONDS = 45;
 
     private final ScheduledExecutorService timer =
             Executors.newSingleThreadScheduledExecutor(Thread.ofPlatform().daemon().factory());

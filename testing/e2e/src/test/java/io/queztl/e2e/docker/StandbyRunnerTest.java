@@ -143,6 +143,6 @@ class StandbyRunnerTest extends DockerFixture {
                                 .children()
                                 .filter(each -> isStandby(each) && !taken.contains(each))
                                 .findAny();
-        return await("a standby process").until(waiting, Optional::isPresent).orElseThrow();
+        return await("a standby runner").until(waiting, Optional::isPresent).orElseThrow();
     }
 }

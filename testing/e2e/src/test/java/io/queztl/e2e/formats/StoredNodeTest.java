@@ -2,6 +2,7 @@ package io.queztl.e2e.formats;
 
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.backup.Retention;
 import io.queztl.base.files.Home;
@@ -80,10 +81,8 @@ class StoredNodeTest {
                 builder.redirectErrorStream(true)
                         .redirectOutput(folder.resolve("log").toFile())
                         .start();
-        while (!Files.exists(status)) {
-            assertThat(daemon.isAlive()).as(text("log")).isTrue();
-            Thread.sleep(100);
-        }
+        await("the daemon's status").until(() -> Files.exists(status) || !daemon.isAlive());
+        assertThat(daemon.isAlive()).as(text("log")).isTrue();
         assertThat(status).content().contains(text("fingerprint")).doesNotContain("Login code");
 
         assertThat(own.done("--remote=lab", "audit"))

@@ -116,6 +116,7 @@ abstract class BackupFixture {
                                 "s3",
                                 "--config=",
                                 "--dir-cache-time=0s",
+                                "--etag-hash=", // it would hash a whole file for each request
                                 "--addr",
                                 address,
                                 "--auth-key",

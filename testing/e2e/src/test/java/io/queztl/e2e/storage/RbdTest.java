@@ -201,8 +201,8 @@ class RbdTest {
 
         cli.done("disk", "rollback", disk + "@one");
         Path file = folder.resolve("exported.qcow2");
-        cli.done("image", "convert", disk, file.toString());
-        cli.done("image", "convert", file.toString(), "rbd:vms/imported");
+        queztl.done("image", "convert", disk, file.toString());
+        queztl.done("image", "convert", file.toString(), "rbd:vms/imported");
         assertThat(sector("rbd:vms/imported", 0)).isEqualTo("before");
         assertThat(cli.done("disk", "ls", "--snapshots", disk)).isEqualTo(disk + "@one\n");
         cli.done("disk", "rm", "--snapshots", disk);

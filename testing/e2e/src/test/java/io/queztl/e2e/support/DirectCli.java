@@ -1,11 +1,9 @@
 package io.queztl.e2e.support;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.files.Home;
 import io.queztl.cli.Cli;
-import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
 import java.util.HashMap;
 import java.util.List;
@@ -42,10 +40,7 @@ public record DirectCli(Home home) {
     }
 
     public Queztl.Result run(InputStream in, String... arguments) {
-        ByteArrayOutputStream out = new ByteArrayOutputStream();
-        ByteArrayOutputStream err = new ByteArrayOutputStream();
-        int status = Cli.run(home, in, out, err, arguments);
-        Queztl.Result result = new Queztl.Result(status, out.toString(UTF_8), err.toString(UTF_8));
+        Queztl.Result result = InProcessCommands.run(home, in, arguments);
         result.note(List.of("queztl", String.join(" ", arguments)));
         return result;
     }

@@ -71,12 +71,15 @@ final class InProcessCommands {
                 || !startsNothing(home, arguments[0])) {
             return null;
         }
+        return run(home, InputStream.nullInputStream(), arguments);
+    }
+
+    /** Runs any command; its warnings go to the result's standard error. */
+    static Queztl.Result run(Home home, InputStream in, String... arguments) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         ByteArrayOutputStream err = new ByteArrayOutputStream();
         int status =
-                ScopedValue.where(ERRORS, err)
-                        .call(() ->
-                                Cli.run(home, InputStream.nullInputStream(), out, err, arguments));
+                ScopedValue.where(ERRORS, err).call(() -> Cli.run(home, in, out, err, arguments));
         return new Queztl.Result(status, out.toString(UTF_8), err.toString(UTF_8));
     }
 
