@@ -121,6 +121,8 @@ class FailoverTest {
             Thread.ofPlatform().daemon().start(cephStart);
         }
         cluster.heal();
+        assertThat(cluster.info(1, DB).active()).as("an earlier test has left it running").isTrue();
+        follow(cluster.awaitRunning(DB, 1, 2, 3));
         configure("checkpoint-interval", "1");
         configure("failover-max-loss", "unlimited");
         configure("storage", "local");
@@ -142,8 +144,6 @@ class FailoverTest {
                     .untilAsserted(
                             () -> assertThat(store.folders()).map(StoredVm::id).isSubsetOf(kept));
         }
-        assertThat(cluster.info(1, DB).active()).as("an earlier test has left it running").isTrue();
-        follow(cluster.awaitRunning(DB, 1, 2, 3));
     }
 
     private void follow(int node) {
@@ -153,7 +153,7 @@ class FailoverTest {
     }
 
     private void configure(String key, String value) throws InterruptedException {
-        cluster.api(1).cluster().configure(key, value);
+        cluster.api(other).cluster().configure(key, value);
     }
 
     /** Starts a guest of a few bytes beside it. */
