@@ -154,6 +154,12 @@ public final class VmLock implements AutoCloseable {
     }
 
     private static CommandException cannotLock(StoredVm vm, IOException e) {
+        if (Files.notExists(vm.folder())) {
+            return new CommandException(
+                    ErrorCode.NOT_FOUND,
+                    "VM '%s' has been deleted meanwhile.".formatted(vm.title()),
+                    e);
+        }
         return new CommandException(
                 ErrorCode.HOST_FAILURE,
                 "cannot lock VM '%s' in %s: %s.".formatted(vm.title(), vm.folder(), Reasons.of(e)),

@@ -93,6 +93,16 @@ class VmStoreTest {
     }
 
     @Test
+    void vmThatAnotherCommandHasDeleted_isNotFound() throws IOException {
+        StoredVm vm = create("web");
+        store().remove(vm);
+        assertThatThrownBy(() -> store().remove(vm))
+                .isInstanceOfSatisfying(
+                        CommandException.class,
+                        e -> assertThat(e.code()).isEqualTo(ErrorCode.NOT_FOUND));
+    }
+
+    @Test
     void anyName_isOneThatNobodyHas() throws IOException {
         assertThat(Stream.of(create(null), create(null), create(null)).map(StoredVm::name))
                 .containsExactly("vm1", "vm3", "vm4");
