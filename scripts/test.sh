@@ -49,12 +49,9 @@ modules_of() {
 # Makes what the end-to-end tests share, while the unit tests run. If this fails, the tests that need
 # a part try again, and report why.
 set_up() {
-    local part
-    for part in commands daemons package; do
-        scripts/test-setup.sh $part || true
-    done
-    # The unit tests of --rest mostly wait, which leaves time for DistroBootTest's disk.
-    [ "$set" != rest ] || testing/e2e/suites/build.sh cloud-image trixie || true
+    scripts/test-setup.sh commands || true
+    scripts/test-setup.sh daemons || true
+    [ "$set" = first ] || scripts/test-setup.sh package || true
 }
 
 # Prints the most costly classes and the totals. Fails if no test has run.
@@ -152,7 +149,7 @@ if $only_e2e; then
     debian13=false
     modules=(testing/e2e)
 fi
-if [ -z "$names" ]; then
+if [ -z "$names" ] && [ "$set" != first ]; then
     arguments+=(-Dqueztl.leases.skip=false "-Dqueztl.leases.groups=$e2e & leases")
     e2e+=' & !leases'
 fi

@@ -20,8 +20,8 @@ import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.process.ProcessText;
 import io.queztl.e2e.daemon.Api;
-import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.OwnFolders;
+import io.queztl.e2e.support.ThroughLauncher;
 import io.queztl.e2e.support.TinyKernel;
 import io.queztl.e2e.support.Tool;
 import io.queztl.images.disk.Images;
@@ -54,7 +54,6 @@ import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestInfo;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
@@ -100,6 +99,9 @@ class FailoverTest {
         String boot = db.bootId(1);
         cluster.on(2).done("update", "--ha=on", DB);
         assertThat(db.bootId(1)).isEqualTo(boot);
+        // It starts while the first tests wait.
+        cephStart = new FutureTask<>(() -> TestCeph.start(cluster.nodes.cephFolder()));
+        Thread.ofPlatform().daemon().start(cephStart);
     }
 
     @AfterAll
@@ -114,12 +116,7 @@ class FailoverTest {
     }
 
     @BeforeEach
-    void leaveOnlyTheGuests(TestInfo test) throws Exception {
-        if (cephStart == null && !test.getTags().contains("journey")) {
-            // It starts while the first tests wait.
-            cephStart = new FutureTask<>(() -> TestCeph.start(cluster.nodes.cephFolder()));
-            Thread.ofPlatform().daemon().start(cephStart);
-        }
+    void leaveOnlyTheGuests() throws Exception {
         cluster.heal();
         assertThat(cluster.info(1, DB).active()).as("an earlier test has left it running").isTrue();
         follow(cluster.awaitRunning(DB, 1, 2, 3));
@@ -197,7 +194,7 @@ class FailoverTest {
 
     @Test
     @Order(1)
-    @Journey("restarts the VMs of a failed node")
+    @ThroughLauncher
     void frozenNode_losesItsVmToAnother_andSetsItsDiskAside() throws Exception {
         int port = Ports.reserve();
         cluster.on(other).done("update", DB, "-p", port + ":7");

@@ -34,6 +34,7 @@ final class Leftovers {
         for (GroupInfo group : first.groups().list()) {
             first.groups().remove(group.name());
         }
+        await("the removal of the groups").until(() -> first.groups().list().isEmpty());
         for (VmInfo vm : first.list(true)) {
             first.remove(vm.key(), true);
         }

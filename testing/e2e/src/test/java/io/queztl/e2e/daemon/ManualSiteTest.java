@@ -42,6 +42,21 @@ class ManualSiteTest {
     }
 
     @Test
+    void package_alsoHasTheMarkdownLicensesAndCompletions_andRunsAGuest() throws Exception {
+        for (String file :
+                List.of(
+                        "docs/use/install.md",
+                        "licenses/NOTICES.txt",
+                        "runtime/legal",
+                        "share/zsh/vendor-completions/_queztl")) {
+            assertThat(site.resolveSibling(file)).exists();
+        }
+        assertThat(site.resolveSibling("licenses")).isDirectoryContaining("glob:**/slf4j-api-*");
+        assertThat(new OwnFolders(folder, launcher).done("run", "--exec", "uname"))
+                .isEqualTo("Linux\n");
+    }
+
+    @Test
     void openedFromFiles_hasItsMenuAndSearch() throws Exception {
         try (Browser browser = Browser.start(folder)) {
             browser.resize(PHONE_WIDTH, PHONE_HEIGHT);

@@ -3,16 +3,14 @@ package io.queztl.e2e.daemon;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.e2e.support.Journey;
-import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.OwnFolders;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The web console of the unpacked package in a browser, from {@code queztl web} to a shell. */
+/** The web console in a browser, from {@code queztl web} to a shell. */
 @Timeout(900)
 class WebConsoleTest {
     @TempDir Path folder = Path.of("");
@@ -20,19 +18,7 @@ class WebConsoleTest {
     @Test
     @Journey("the web console")
     void vm_isMadeUsedAndDeleted() throws Exception {
-        Launcher unpacked = Launcher.ofPackage();
-        for (String file :
-                List.of(
-                        "docs/use/install.md",
-                        "licenses/NOTICES.txt",
-                        "runtime/legal",
-                        "share/zsh/vendor-completions/_queztl")) {
-            assertThat(unpacked.script().resolveSibling(file)).exists();
-        }
-        assertThat(unpacked.script().resolveSibling("licenses"))
-                .isDirectoryContaining("glob:**/slf4j-api-*");
-        OwnFolders own = new OwnFolders(folder, unpacked.command(List.of()));
-        assertThat(own.done("run", "--exec", "uname")).isEqualTo("Linux\n");
+        OwnFolders own = new OwnFolders(folder);
         try (Browser browser = Browser.start(folder)) {
             browser.open(own.done("web").strip());
             browser.press("Create VM");
