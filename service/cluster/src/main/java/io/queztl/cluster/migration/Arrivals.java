@@ -181,7 +181,8 @@ final class Arrivals implements MigrationTarget {
                         });
         VolumeStore volumes = VolumeStore.of(cluster.home());
         List<String> disks = DiskVolumes.localNames(arrival.spec(), cluster.home());
-        Map<String, Instant> created = arrival.volumesCreated();
+        Map<String, Instant> created =
+                Objects.requireNonNullElse(arrival.volumesCreated(), Map.of());
         arrival.volumes()
                 .forEach((name, labels) ->
                         volumes.createEmpty(

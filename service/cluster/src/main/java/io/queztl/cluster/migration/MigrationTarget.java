@@ -53,7 +53,7 @@ public interface MigrationTarget {
      *
      * @param contents files that the target has received, by their paths in the folder
      * @param volumes the labels of each volume that is copied
-     * @param volumesCreated backups identify a volume by this date
+     * @param volumesCreated backups identify a volume by this date; null from an earlier version
      */
     record Arrival(
             String name,
@@ -62,7 +62,7 @@ public interface MigrationTarget {
             Map<String, Content> contents,
             Map<String, Map<String, String>> volumes,
             @Nullable String persistentDisk,
-            Map<String, Instant> volumesCreated) {}
+            @Nullable Map<String, Instant> volumesCreated) {}
 
     /** Checks that the node can take a VM, and changes nothing. */
     Destination check(Offer offer) throws IOException, InterruptedException;
