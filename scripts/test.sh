@@ -8,7 +8,7 @@ cd "$(dirname "$0")/.."
 
 # The most JVMs that the tests of each of CI's sets may start. Unlike minutes, the number does not
 # depend on the host. CONTRIBUTING.md says how a new test stays within it.
-declare -A jvm_budget=([first]=9999 [rest]=9999)
+declare -A jvm_budget=([first]=180 [rest]=1550)
 
 maven() {
     MAVEN_OPTS="${MAVEN_OPTS:--XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xms512m}" \
