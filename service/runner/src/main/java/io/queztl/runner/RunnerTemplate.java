@@ -9,6 +9,7 @@ import io.queztl.linux.DescriptorSocket;
 import io.queztl.linux.Log;
 import io.queztl.linux.OwnProcess;
 import io.queztl.linux.ProcessFork;
+import io.queztl.linux.ProcessTree;
 import io.queztl.linux.Terminal;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -185,7 +186,7 @@ final class RunnerTemplate {
         }
     }
 
-    private void warmUp() throws InterruptedException {
+    private void warmUp() throws IOException, InterruptedException {
         if (software && !hasRunGuest && !hasCommand()) {
             // A busy host may never have time for more than this.
             hasRunGuest = true;
@@ -199,12 +200,15 @@ final class RunnerTemplate {
                 && awaitLastFork()
                 && IdleCpu.awaitQuiet(BUSY_LIMIT, RunnerTemplate::hasCommand)) {
             long start = System.nanoTime();
+            long cpuBefore = ProcessTree.cpuNanos(OwnProcess.pid());
             CpuContention contention = new CpuContention();
             BooleanSupplier over = () -> hasCommand() || isPressed(contention);
             if (!WarmUpContainer.run(home, like, rounds++, over)) {
                 example = null;
             }
-            Duration spent = Duration.ofNanos(System.nanoTime() - start);
+            // Time in which the round had no CPU has warmed nothing up.
+            long cpu = ProcessTree.cpuNanos(OwnProcess.pid()) - cpuBefore;
+            Duration spent = Duration.ofNanos(Math.min(cpu, System.nanoTime() - start));
             if (spent.compareTo(LEAST_ROUND) > 0) {
                 warmedUp = warmedUp.plus(spent);
             }
