@@ -9,6 +9,7 @@ import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.Map;
 
 /**
@@ -16,8 +17,10 @@ import java.util.Map;
  */
 public record Laptop(Path folder) {
     public Home home() {
-        return new Home(
-                Map.of("XDG_DATA_HOME", folder.toString(), "XDG_RUNTIME_DIR", folder.toString()));
+        Map<String, String> environment = new HashMap<>(System.getenv());
+        environment.put("XDG_DATA_HOME", folder.toString());
+        environment.put("XDG_RUNTIME_DIR", folder.toString());
+        return new Home(environment);
     }
 
     /** Runs a line of arguments, which spaces separate. */

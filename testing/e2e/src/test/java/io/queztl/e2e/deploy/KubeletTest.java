@@ -20,14 +20,14 @@ import org.junit.jupiter.api.TestInstance;
 @LongTest
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class KubeletTest {
-    @AutoClose private final TestKubelet node = new TestKubelet();
-    private final TestKubernetes cluster = node.cluster;
+    @AutoClose private TestKubelet node;
+    private TestKubernetes cluster;
     private String namespace = "default";
-
-    KubeletTest() throws Exception {}
 
     @BeforeAll
     void start() throws Exception {
+        node = new TestKubelet();
+        cluster = node.cluster;
         node.start(ContainerImageTest.archive());
     }
 

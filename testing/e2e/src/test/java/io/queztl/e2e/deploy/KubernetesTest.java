@@ -3,7 +3,6 @@ package io.queztl.e2e.deploy;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.e2e.support.Launcher;
-import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Base64;
@@ -24,12 +23,11 @@ class KubernetesTest {
     static final String CHART = Launcher.ROOT.resolve("deploy/helm/queztl").toString();
     static final Path SIDECAR = Launcher.ROOT.resolve("deploy/testcontainers-pod.yaml");
 
-    @AutoClose private final TestKubernetes cluster = new TestKubernetes();
-
-    KubernetesTest() throws IOException {}
+    @AutoClose private TestKubernetes cluster;
 
     @BeforeAll
     void start() throws Exception {
+        cluster = new TestKubernetes();
         cluster.start("statefulset");
     }
 
