@@ -5,6 +5,11 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 export LC_ALL=C
 
+rm -rf frontends/library/api/target
+MAVEN_OPTS="${MAVEN_OPTS:--XX:+UseSerialGC -XX:TieredStopAtLevel=1}" \
+    ./mvnw -B -ntp -q -Dstyle.color=never -f frontends/library/api/pom.xml verify &
+revapi=$!
+
 mapfile -t scripts < <(
     {
         find . \( -name target -o -name .git \) -prune -o -type f -name '*.sh' -print
@@ -23,13 +28,11 @@ else
     [ "${CI:-}" != true ]
 fi
 
-rm -rf frontends/library/api/target
-MAVEN_OPTS="${MAVEN_OPTS:--XX:+UseSerialGC -XX:TieredStopAtLevel=1}" \
-    ./mvnw -B -ntp -q -Dstyle.color=never -f frontends/library/api/pom.xml verify
-echo "dev: Revapi finds io.queztl compatible with the API in frontends/library/api."
-
 scripts/reference.sh --check
 echo "dev: the generated pages of docs/reference match the code."
+
+wait $revapi
+echo "dev: Revapi finds io.queztl compatible with the API in frontends/library/api."
 
 # Another compiler produces different bytes from identical source.
 compiler=12.2.0
