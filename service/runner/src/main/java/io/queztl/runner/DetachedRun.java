@@ -63,6 +63,10 @@ public final class DetachedRun {
                 exitWith(request.parent(), home, request.id());
             }
             int status = run(home, request, io, reporter, runners);
+            if (!log.retry()) {
+                Log.recordPrinted(
+                        "the end of the output is lost, because the log could not be written.");
+            }
             reporter.exited(status);
             if (reporter.anchor() instanceof AnchorProcess anchor) {
                 anchor.await();

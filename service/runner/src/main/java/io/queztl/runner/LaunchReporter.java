@@ -90,11 +90,7 @@ final class LaunchReporter implements RunListener {
             line(entry.brief());
         }
         byte[] bytes = (entry.timed() + "\n").getBytes(StandardCharsets.UTF_8);
-        try {
-            writer.write(LogMark.Source.MESSAGE, bytes, 0, bytes.length);
-        } catch (IOException e) {
-            // A warning still reaches the VM's events.
-        }
+        writer.write(LogMark.Source.MESSAGE, bytes, 0, bytes.length);
     }
 
     /** Whether the guest has started. */

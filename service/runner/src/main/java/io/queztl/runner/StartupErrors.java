@@ -3,7 +3,6 @@ package io.queztl.runner;
 import io.queztl.api.LogMark;
 import io.queztl.store.vm.LogWriter;
 import java.io.ByteArrayOutputStream;
-import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 
@@ -30,12 +29,12 @@ final class StartupErrors extends OutputStream {
     }
 
     @Override
-    public void write(int b) throws IOException {
+    public void write(int b) {
         write(new byte[] {(byte) b}, 0, 1);
     }
 
     @Override
-    public synchronized void write(byte[] bytes, int start, int length) throws IOException {
+    public synchronized void write(byte[] bytes, int start, int length) {
         if (reporter.hasStarted()) {
             if (line.size() > 0) {
                 append(line.toByteArray(), 0, line.size());
@@ -53,7 +52,7 @@ final class StartupErrors extends OutputStream {
     }
 
     /** A message comes in several writes, of which the first has its whole prefix. */
-    private void append(byte[] bytes, int start, int length) throws IOException {
+    private void append(byte[] bytes, int start, int length) {
         String prefix =
                 new String(bytes, start, Math.min(length, OWN.length()), StandardCharsets.US_ASCII);
         boolean own = withinMessage || prefix.equals(OWN);
@@ -61,7 +60,7 @@ final class StartupErrors extends OutputStream {
         withinMessage = own && (length == 0 || bytes[start + length - 1] != '\n');
     }
 
-    private void endLine() throws IOException {
+    private void endLine() {
         byte[] bytes = line.toByteArray();
         line.reset();
         String text = new String(bytes, StandardCharsets.UTF_8).stripTrailing();

@@ -17,6 +17,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Objects;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -125,5 +126,36 @@ class LogMarksTest {
                 assertThat(written.get(i).nanos() - mark.nanos()).isBetween(0L, 999_999L);
             }
         }
+    }
+
+    @Test
+    void fullDisk_failsNoWrite_andTheLogContinuesWithWhatWasHeldBack() throws IOException {
+        AtomicInteger room = new AtomicInteger(2);
+        try (OutputStream file =
+                new FileOutputStream(log().toFile(), true) {
+                    @Override
+                    public void write(byte[] bytes, int start, int length) throws IOException {
+                        int fitting = Math.min(length, room.get());
+                        room.addAndGet(-fitting);
+                        super.write(bytes, start, fitting);
+                        if (fitting < length) {
+                            throw new IOException("No space left on device");
+                        }
+                    }
+                }) {
+            LogWriter writer = writer(file);
+            writer.stream(Source.OUTPUT).write("one\n".getBytes(UTF_8));
+            writer.stream(Source.ERRORS).write("two\n".getBytes(UTF_8));
+            writer.stream(Source.OUTPUT).write(new byte[5 << 20]);
+            assertThat(writer.retry()).isFalse();
+            room.set(1000);
+            writer.stream(Source.OUTPUT).write("three\n".getBytes(UTF_8));
+        }
+
+        assertThat(Files.readString(log()))
+                .matches("one\ntwo\nqueztl: 5242880 bytes of output are lost.*\nthree\n");
+        assertThat(marks(0, 1000))
+                .extracting(LogMark::source)
+                .containsExactly(Source.OUTPUT, Source.ERRORS, Source.MESSAGE, Source.OUTPUT);
     }
 }
