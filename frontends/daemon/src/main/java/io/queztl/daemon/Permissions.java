@@ -30,7 +30,8 @@ final class Permissions {
                     network.list network.damaged network.find network.get network.members
                     network.referenced network.unused group.list group.get group.definition
                     volume.list volume.find volume.get volume.users volume.unused volume.elsewhere
-                    volume.locate cluster.status cluster.settings cluster.setting cluster.explain
+                    volume.usersOfAll volume.locate
+                    cluster.status cluster.settings cluster.setting cluster.explain
                     """);
 
     /** Further calls that change nothing. */

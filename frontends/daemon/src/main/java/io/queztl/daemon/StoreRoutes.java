@@ -161,12 +161,17 @@ final class StoreRoutes {
         if (exchange.flag("cluster")) {
             volumes.addAll(exchange.node().volumes().elsewhere());
         }
+        Map<String, List<String>> local = users ? exchange.node().volumes().usersOfAll() : Map.of();
         Set<String> names = new HashSet<>();
         for (VolumeInfo volume : volumes) {
             Map<String, Object> members = volume.json();
             // A name reaches only the first volume that has it.
             if (names.add(volume.name()) && users) {
-                members.put("users", exchange.node().volumes().users(volume.name()));
+                members.put(
+                        "users",
+                        local.get(volume.name()) instanceof List<String> known
+                                ? known
+                                : exchange.node().volumes().users(volume.name()));
             }
             all.add(members);
         }

@@ -3,7 +3,6 @@ package io.queztl.node;
 import io.queztl.api.cluster.MigrationProgress;
 import io.queztl.api.resource.VolumeInfo;
 import io.queztl.api.resource.VolumeService;
-import io.queztl.api.spec.DiskVolumes;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.api.spec.VolumePaths;
@@ -11,7 +10,6 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
-import io.queztl.images.disk.ImageFormat;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
@@ -21,12 +19,13 @@ import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -39,12 +38,14 @@ final class LocalVolumes implements VolumeService {
 
     private final VolumeStore volumes;
     private final VmStore vms;
+    private final VolumeUsers users;
     private final Home home;
 
     LocalVolumes(Home home) {
         this.home = home;
         volumes = VolumeStore.of(home);
         vms = VmStore.of(home);
+        users = new VolumeUsers(home, vms, volumes);
     }
 
     @Override
@@ -95,11 +96,27 @@ final class LocalVolumes implements VolumeService {
 
     @Override
     public List<String> users(String name) {
-        VolumeInfo volume = volumes.find(name);
-        List<String> names = persistentUsers(name);
-        return names.isEmpty() && volume != null && volumes.isLocked(volume)
+        return orRunning(volumes.find(name), persistentUsers(name));
+    }
+
+    private List<String> orRunning(@Nullable VolumeInfo volume, List<String> persistent) {
+        return persistent.isEmpty() && volume != null && volumes.isLocked(volume)
                 ? List.of(RUNNING)
-                : names;
+                : persistent;
+    }
+
+    @Override
+    public Map<String, List<String>> usersOfAll() {
+        return usersOf(list());
+    }
+
+    private Map<String, List<String>> usersOf(List<VolumeInfo> listed) {
+        Map<String, List<String>> persistent = listed.isEmpty() ? Map.of() : users.ofAll();
+        Map<String, List<String>> all = new HashMap<>();
+        for (VolumeInfo each : listed) {
+            all.put(each.name(), orRunning(each, persistent.getOrDefault(each.name(), List.of())));
+        }
+        return all;
     }
 
     @Override
@@ -107,12 +124,49 @@ final class LocalVolumes implements VolumeService {
         if (UnreadableVms.exist(vms, home, "volume")) {
             return List.of();
         }
-        return list().stream()
+        List<VolumeInfo> listed = list();
+        Map<String, List<String>> all = usersOf(listed);
+        return listed.stream()
                 .filter(volume ->
                         volume.damage() == null
                                 && !volume.shared()
-                                && users(volume.name()).isEmpty())
+                                && List.of().equals(all.get(volume.name())))
                 .toList();
+    }
+
+    /**
+     * A VM may be created meanwhile. So the VMs are read again whenever the deletions have taken as
+     * long as that does, which at most doubles the time.
+     */
+    @Override
+    public void removeUnused(List<String> names, Consumer<String> removed) {
+        Set<String> used = Set.of();
+        long expiry = System.nanoTime();
+        for (String name : names) {
+            long now = System.nanoTime();
+            if (now - expiry >= 0) {
+                used = users.ofAll().keySet();
+                expiry = 2 * System.nanoTime() - now;
+            }
+            if (!used.contains(name)
+                    && find(name) instanceof VolumeInfo volume
+                    && !(volume.shared() && MemberFile.exists(home))
+                    && tryRemove(volume)) {
+                removed.accept(name);
+            }
+        }
+    }
+
+    private boolean tryRemove(VolumeInfo volume) {
+        try {
+            volumes.remove(volume);
+            return true;
+        } catch (CommandException e) {
+            if (e.code() != ErrorCode.CONFLICT && e.code() != ErrorCode.NOT_FOUND) {
+                throw e;
+            }
+            return false;
+        }
     }
 
     @Override
@@ -121,12 +175,12 @@ final class LocalVolumes implements VolumeService {
         if (volume.shared() && MemberFile.exists(home)) {
             throw ofCluster(name);
         }
-        List<String> users = persistentUsers(name);
-        if (!users.isEmpty()) {
+        List<String> names = persistentUsers(name);
+        if (!names.isEmpty()) {
             throw new CommandException(
                     ErrorCode.CONFLICT,
                     "volume '%s' is in use by %s; delete the VM first."
-                            .formatted(name, String.join(", ", users)));
+                            .formatted(name, String.join(", ", names)));
         }
         volumes.remove(volume);
     }
@@ -160,10 +214,7 @@ final class LocalVolumes implements VolumeService {
         List<VmLock> locks = new ArrayList<>();
         try (VolumeStore.Held held = volumes.hold(volume)) {
             List<String> descriptions = new ArrayList<>();
-            for (StoredVm vm : vms.unsorted()) {
-                if (!uses(vm, name)) {
-                    continue;
-                }
+            for (StoredVm vm : users.of(name)) {
                 if (Files.exists(vm.folder().resolve(StoredVm.CONTAINER))) {
                     throw cannotRename(
                             name,
@@ -192,7 +243,7 @@ final class LocalVolumes implements VolumeService {
     private VmSpec renamed(VmSpec spec, String name, String newName) {
         List<DeviceConfig> devices = new ArrayList<>(spec.devices());
         devices.replaceAll(device -> {
-            if (!name.equals(volumeOf(device))) {
+            if (!name.equals(users.volumeOf(device))) {
                 return device;
             }
             if (device instanceof ShareConfig share) {
@@ -228,36 +279,6 @@ final class LocalVolumes implements VolumeService {
     }
 
     private List<String> persistentUsers(String volume) {
-        return vms.unsorted().stream().filter(vm -> uses(vm, volume)).map(StoredVm::title).toList();
-    }
-
-    private boolean uses(StoredVm vm, String volume) {
-        String text;
-        try {
-            text = Files.readString(vm.description(), StandardCharsets.ISO_8859_1);
-        } catch (IOException e) {
-            return false; // deleted meanwhile; or damaged, and then only a named volume is deleted
-        }
-        if (!text.contains(volume)) {
-            return false;
-        }
-        try {
-            return VmSpecJson.read(vm.description(), home).devices().stream()
-                    .anyMatch(device -> volume.equals(volumeOf(device)));
-        } catch (CommandException e) {
-            // A description that is truncated, or of a newer version, still protects what it names.
-            return text.contains("/" + volume + "/_data");
-        }
-    }
-
-    private @Nullable String volumeOf(DeviceConfig device) {
-        return switch (device) {
-            case ShareConfig share -> VolumePaths.nameAround(share.folder());
-            case DiskConfig disk
-                    when DiskVolumes.name(disk, home) instanceof String name
-                            && volumes.isMirrored(name) == (disk.format() == ImageFormat.RBD) ->
-                    name;
-            default -> null;
-        };
+        return users.of(volume).stream().map(StoredVm::title).toList();
     }
 }

@@ -68,7 +68,21 @@ final class MemberVolumes implements VolumeService {
 
     @Override
     public List<VolumeInfo> unused() {
-        return (local.list().stream().anyMatch(VolumeInfo::shared) ? daemon : local).unused();
+        return ownerOfAll().unused();
+    }
+
+    private VolumeService ownerOfAll() {
+        return local.list().stream().anyMatch(VolumeInfo::shared) ? daemon : local;
+    }
+
+    @Override
+    public Map<String, List<String>> usersOfAll() {
+        return ownerOfAll().usersOfAll();
+    }
+
+    @Override
+    public void removeUnused(List<String> names, Consumer<String> removed) {
+        ownerOfAll().removeUnused(names, removed);
     }
 
     @Override

@@ -1,12 +1,11 @@
 package io.queztl.cli.common;
 
-import io.queztl.base.CommandException;
-import io.queztl.base.ErrorCode;
 import io.queztl.base.process.HostIo;
 import io.queztl.runner.ExitStatus;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** A {@code prune} command: deletes the unused resources of one kind, and prints their names. */
@@ -21,8 +20,8 @@ public abstract class RemoveUnusedCommand implements Callable<Integer> {
     /** The names of the resources to delete. */
     protected abstract List<String> unused();
 
-    /** Deletes one resource. */
-    protected abstract void remove(String name);
+    /** Deletes those that are still unused, and passes on their names. */
+    protected abstract void remove(List<String> names, Consumer<String> removed);
 
     /** The warning that the user must confirm first, or null to delete without asking. */
     protected @Nullable String warning(List<String> names) {
@@ -36,18 +35,7 @@ public abstract class RemoveUnusedCommand implements Callable<Integer> {
         if (warning != null && !Confirmation.ask(io, warning)) {
             return ExitStatus.REFUSED;
         }
-        for (String name : names) {
-            try {
-                remove(name);
-                io.lines().println(name);
-            } catch (CommandException e) {
-                // Since it was listed, a VM may have started to use it, or it may have been
-                // deleted.
-                if (e.code() != ErrorCode.CONFLICT && e.code() != ErrorCode.NOT_FOUND) {
-                    throw e;
-                }
-            }
-        }
+        remove(names, io.lines()::println);
         return ExitStatus.OK;
     }
 }

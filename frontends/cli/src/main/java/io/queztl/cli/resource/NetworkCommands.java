@@ -4,6 +4,8 @@ import io.queztl.api.Node;
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.resource.NetworkRequest;
 import io.queztl.api.resource.NetworkService;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
 import io.queztl.base.json.Json;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.CommandGroup;
@@ -17,6 +19,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -299,8 +302,19 @@ public final class NetworkCommands extends CommandGroup {
         }
 
         @Override
-        protected void remove(String name) {
-            node.networks().remove(name);
+        protected void remove(List<String> names, Consumer<String> removed) {
+            for (String name : names) {
+                try {
+                    node.networks().remove(name);
+                    removed.accept(name);
+                } catch (CommandException e) {
+                    // Since it was listed, a VM may have started to use it, or it may have been
+                    // deleted.
+                    if (e.code() != ErrorCode.CONFLICT && e.code() != ErrorCode.NOT_FOUND) {
+                        throw e;
+                    }
+                }
+            }
         }
     }
 }

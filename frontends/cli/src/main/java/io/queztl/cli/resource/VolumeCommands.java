@@ -23,6 +23,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -318,8 +319,8 @@ public final class VolumeCommands extends CommandGroup {
         }
 
         @Override
-        protected void remove(String name) {
-            node.volumes().remove(name);
+        protected void remove(List<String> names, Consumer<String> removed) {
+            node.volumes().removeUnused(names, removed);
         }
     }
 }

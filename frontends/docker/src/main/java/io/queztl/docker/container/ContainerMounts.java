@@ -3,6 +3,7 @@ package io.queztl.docker.container;
 import io.queztl.api.resource.VolumeInfo;
 import io.queztl.api.spec.RelaySettings;
 import io.queztl.api.spec.Volume;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.json.JsonObject;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.EngineSocket;
@@ -310,7 +311,7 @@ final class ContainerMounts {
             if (point.isBind()) {
                 folder = path(point.source());
                 if (Files.notExists(folder)) {
-                    Files.createDirectories(folder);
+                    FileTrees.createForAllUsers(folder);
                 }
             } else {
                 Map<String, String> own = labels.getOrDefault(point.source(), Map.of());

@@ -31,6 +31,7 @@ public final class VolumeRoutes {
     /** All volumes with their sizes, for {@code docker system df}. */
     public static List<Map<String, @Nullable Object>> usage(Volumes volumes) throws IOException {
         List<Map<String, @Nullable Object>> all = new ArrayList<>();
+        Map<String, List<String>> users = volumes.service().usersOfAll();
         for (VolumeInfo each : volumes.service().list()) {
             all.add(describe(each));
             all.getLast()
@@ -40,7 +41,7 @@ public final class VolumeRoutes {
                                     "Size",
                                     FileSizes.of(each.folder()),
                                     "RefCount",
-                                    volumes.users(each).size()));
+                                    users.getOrDefault(each.name(), List.of()).size()));
         }
         return all;
     }
@@ -88,17 +89,17 @@ public final class VolumeRoutes {
     private void list(HttpExchange exchange) throws DockerException, IOException {
         Filters filters = Filters.of(exchange, "name", "label", "dangling", "driver");
         List<Map<String, @Nullable Object>> all = new ArrayList<>();
+        Map<String, List<String>> users =
+                filters.values("dangling").isEmpty() ? Map.of() : volumes.service().usersOfAll();
         for (VolumeInfo each : volumes.service().list()) {
+            boolean unused = List.of().equals(users.get(each.name()));
             boolean requested =
                     filters.any("name", word -> NameFilters.name(word, each.name()))
                             && filters.any("driver", "local"::equals)
                             && filters.labels(each.labels())
                             && (filters.values("dangling").isEmpty()
                                     || filters.any(
-                                            "dangling",
-                                            word ->
-                                                    word.matches("true|1")
-                                                            == volumes.users(each).isEmpty()));
+                                            "dangling", word -> word.matches("true|1") == unused));
             if (requested) {
                 all.add(describe(each));
             }
@@ -159,17 +160,14 @@ public final class VolumeRoutes {
     private void prune(HttpExchange exchange) throws DockerException, IOException {
         Filters filters = Filters.of(exchange, "label", "label!", "all");
         boolean all = filters.values("all").stream().anyMatch(word -> word.matches("true|1"));
-        List<String> done = new ArrayList<>();
-        long reclaimed = 0;
+        Map<String, Long> sizes = new LinkedHashMap<>();
         for (VolumeInfo each : volumes.service().unused()) {
             if ((all || Volumes.isAnonymous(each)) && filters.labels(each.labels())) {
-                long bytes = FileSizes.of(each.folder());
-                if (volumes.tryRemove(each)) {
-                    done.add(each.name());
-                    reclaimed += bytes;
-                }
+                sizes.put(each.name(), FileSizes.of(each.folder()));
             }
         }
+        List<String> done = volumes.removeUnused(List.copyOf(sizes.keySet()));
+        long reclaimed = done.stream().mapToLong(name -> sizes.getOrDefault(name, 0L)).sum();
         exchange.json(200, Map.of("VolumesDeleted", done, "SpaceReclaimed", reclaimed));
     }
 }

@@ -5,7 +5,9 @@ import io.queztl.api.resource.VolumeService;
 import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
 import io.queztl.docker.event.RequestEvents;
+import io.queztl.linux.Log;
 import io.queztl.store.vm.VmStore;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -82,16 +84,11 @@ public final class Volumes {
                 || !name.equals(VolumePaths.nameAround(existing.folder()))
                 || !(existing.folder().toFile().list() instanceof String[] files
                         && files.length == 0)
-                || !users(existing).isEmpty()) {
+                || !service.users(name).isEmpty()) {
             return existing;
         }
         service.remove(name);
         return service.createDisk(name, existing.labels(), bytes);
-    }
-
-    /** The VMs that use a volume. */
-    List<String> users(VolumeInfo volume) {
-        return service.users(volume.name());
     }
 
     /** Deletes a volume, or fails if a VM uses it. */
@@ -100,30 +97,35 @@ public final class Volumes {
         report("destroy", volume.name());
     }
 
-    /** Deletes a volume; false if a VM uses it. */
-    boolean tryRemove(VolumeInfo volume) {
+    /** Deletes a volume, unless it is gone or a VM uses it. */
+    public void removeIfUnused(String name) {
         try {
-            remove(volume);
-            return true;
+            if (service.find(name) instanceof VolumeInfo volume) {
+                remove(volume);
+            }
         } catch (CommandException e) {
-            return false;
+            Log.debug(Volumes.class, "the removal of a volume", e);
         }
     }
 
-    /** Deletes a volume, unless it is gone or a VM uses it. */
-    public void removeIfUnused(String name) {
-        VolumeInfo volume = service.find(name);
-        if (volume != null) {
-            tryRemove(volume);
-        }
+    /** Deletes those of these volumes that no VM uses, and returns their names. */
+    List<String> removeUnused(List<String> names) {
+        List<String> done = new ArrayList<>();
+        service.removeUnused(
+                names,
+                name -> {
+                    report("destroy", name);
+                    done.add(name);
+                });
+        return done;
     }
 
     /** Deletes the unused volumes that have all of these labels. */
     public void removeUnused(Map<String, String> labels) {
-        for (VolumeInfo each : service.list()) {
-            if (each.labels().entrySet().containsAll(labels.entrySet())) {
-                tryRemove(each);
-            }
-        }
+        removeUnused(
+                service.list().stream()
+                        .filter(each -> each.labels().entrySet().containsAll(labels.entrySet()))
+                        .map(VolumeInfo::name)
+                        .toList());
     }
 }

@@ -59,6 +59,9 @@ public interface VolumeService {
      */
     List<String> users(String name);
 
+    /** The {@link #users} of each volume of {@link #list}, by its name. */
+    Map<String, List<String>> usersOfAll();
+
     /** The undamaged volumes that no VM uses. */
     List<VolumeInfo> unused();
 
@@ -68,6 +71,13 @@ public interface VolumeService {
      * @throws CommandException if it does not exist, or a VM uses it
      */
     void remove(String name);
+
+    /**
+     * Deletes those of these volumes that exist and that no VM uses.
+     *
+     * @param removed receives the name of each that was deleted
+     */
+    void removeUnused(List<String> names, Consumer<String> removed);
 
     /** The volumes that hold data on the other members that answer, by name and node. */
     List<VolumeInfo> elsewhere();

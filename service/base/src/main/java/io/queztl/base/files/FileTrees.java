@@ -4,6 +4,7 @@ import io.queztl.linux.Log;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryNotEmptyException;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -65,6 +66,26 @@ public final class FileTrees {
                     "cannot delete unused files",
                     e,
                     "they take space until you delete them");
+        }
+    }
+
+    /** Creates a folder and its missing parents that all users can read, whatever the umask is. */
+    public static void createForAllUsers(Path folder) throws IOException {
+        if (folder.getParent() instanceof Path parent && Files.notExists(parent)) {
+            createForAllUsers(parent);
+        }
+        try {
+            Files.createDirectory(folder);
+        } catch (FileAlreadyExistsException e) {
+            if (Files.isDirectory(folder)) {
+                return;
+            }
+            throw e;
+        }
+        // A set-group-ID bit that it has inherited stays.
+        int mode = (Integer) Files.getAttribute(folder, "unix:mode");
+        if ((mode & 0755) != 0755) {
+            Files.setAttribute(folder, "unix:mode", mode & 07777 | 0755);
         }
     }
 }

@@ -20,6 +20,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -228,6 +229,34 @@ final class ClusterVolumes implements VolumeService {
         return sharedDisk(local.find(name)) instanceof VolumeInfo.Disk disk
                 ? List.copyOf(waiting(() -> usage(name, disk)).users())
                 : local.users(name);
+    }
+
+    @Override
+    public Map<String, List<String>> usersOfAll() {
+        Map<String, List<String>> all = new HashMap<>(local.usersOfAll());
+        for (VolumeInfo volume : local.list()) {
+            if (sharedDisk(volume) != null) {
+                all.put(volume.name(), users(volume.name()));
+            }
+        }
+        return all;
+    }
+
+    @Override
+    public void removeUnused(List<String> names, Consumer<String> removed) {
+        local.removeUnused(names, removed);
+        for (String name : names) {
+            try {
+                if (sharedDisk(local.find(name)) != null) {
+                    remove(name);
+                    removed.accept(name);
+                }
+            } catch (CommandException e) {
+                if (e.code() != ErrorCode.CONFLICT && e.code() != ErrorCode.NOT_FOUND) {
+                    throw e;
+                }
+            }
+        }
     }
 
     /**

@@ -262,6 +262,7 @@ public final class Inventory {
         VolumeService volumes = local.volumes();
         List<String> going = vms().stream().filter(this::goes).map(VmInfo::name).toList();
         List<Item> items = new ArrayList<>();
+        Map<String, List<String>> users = volumes.usersOfAll();
         for (VolumeInfo volume : volumes.list()) {
             String name = volume.name();
             Path folder = VolumePaths.root(home).resolve(name);
@@ -269,7 +270,9 @@ public final class Inventory {
                     volume.damage() != null
                             ? "damaged"
                             : volume.shared() ? "in Ceph" : needs().ofFile(folder);
-            if (kept == null && !going.containsAll(volumes.users(name))) {
+            if (kept == null
+                    && !(users.get(name) instanceof List<String> names
+                            && going.containsAll(names))) {
                 kept = "in use";
             }
             items.add(

@@ -133,7 +133,8 @@ public final class VolumeStore {
      * @throws CommandException if the name is invalid, or the volume cannot be saved
      */
     public VolumeInfo create(String name, Map<String, String> labels) {
-        return create(name, new VolumeFile(Instant.now(), labels, null, 0), Files::createDirectory);
+        return create(
+                name, new VolumeFile(Instant.now(), labels, null, 0), FileTrees::createForAllUsers);
     }
 
     /**
@@ -198,7 +199,7 @@ public final class VolumeStore {
         return create(
                 name,
                 new VolumeFile(created, labels, disk ? VolumeFile.LOCAL : null, 0),
-                Files::createDirectory);
+                FileTrees::createForAllUsers);
     }
 
     /**
