@@ -10,7 +10,6 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.Privileges;
 import io.queztl.guests.debian.DebianImage;
 import io.queztl.guests.kernel.KernelCommandLine;
-import io.queztl.linux.BootClock;
 import io.queztl.linux.ForeignErrors;
 import io.queztl.linux.LinuxException;
 import io.queztl.linux.Log;
@@ -20,6 +19,7 @@ import io.queztl.runner.boot.GuestKernel;
 import io.queztl.runner.boot.ImageGuest;
 import io.queztl.runner.boot.Preboot;
 import io.queztl.store.pool.PoolKey;
+import io.queztl.store.snapshot.VerifiedMachines;
 import io.queztl.store.snapshot.WarmStore;
 import io.queztl.vmm.builder.VirtualMachine;
 import io.queztl.vmm.config.DeviceConfig;
@@ -33,9 +33,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
-import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
@@ -178,6 +175,7 @@ public final class BootCache {
         }
         if (spec.maximum().elastic() instanceof VmSpec.Elastic elastic) {
             kinds.add(spec.bootCpus() + " of " + spec.mostCpus() + " up to " + spec.mostMemory());
+            kinds.add(elastic.onDemand() ? "on demand" : "limited");
             kinds.add(image == null ? "" : Long.toString(elastic.diskBytes()));
         }
         String disk = "";
@@ -210,42 +208,6 @@ public final class BootCache {
             return "%s %b %d".formatted(volume.serial(), volume.readOnly(), bytes);
         }
         return device.getClass().getSimpleName();
-    }
-
-    /**
-     * Verifies the checksums, unless that was done since the host's start and no file has changed.
-     */
-    private static boolean isWhole(SavedMachine machine, Path folder) {
-        Path note = folder.resolveSibling("verified");
-        StringBuilder stamp = new StringBuilder();
-        try {
-            stamp.append(BootClock.bootId());
-            for (String name :
-                    new TreeSet<>(
-                            List.of(
-                                    Objects.requireNonNullElse(
-                                            folder.toFile().list(), new String[0])))) {
-                // The checksums do not cover disks, whose links come and go.
-                if (!name.startsWith("disk")) {
-                    stamp.append('\n')
-                            .append(name)
-                            .append(
-                                    new TreeMap<>(
-                                            Files.readAttributes(
-                                                    folder.resolve(name), "unix:ino,size,ctime")));
-                }
-            }
-            if (Files.exists(note) && Files.readString(note).contentEquals(stamp)) {
-                return true;
-            }
-            if (!machine.isWhole()) {
-                return false;
-            }
-            Files.writeString(note, stamp);
-            return true;
-        } catch (IOException e) {
-            return machine.isWhole();
-        }
     }
 
     private @Nullable String files(Guest.Linux linux, GuestDevices devices) throws IOException {
@@ -299,7 +261,7 @@ public final class BootCache {
             SavedMachine found = SavedMachine.in(folder);
             intact =
                     CompletableFuture.supplyAsync(
-                                    () -> isWhole(found, folder),
+                                    () -> VerifiedMachines.isEntryWhole(found, folder),
                                     check ->
                                             Thread.ofPlatform()
                                                     .daemon()

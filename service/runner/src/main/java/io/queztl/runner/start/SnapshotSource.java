@@ -9,7 +9,9 @@ import io.queztl.guests.oci.RootDisk;
 import io.queztl.linux.Reasons;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.store.snapshot.RestoredState;
+import io.queztl.store.snapshot.SavedContainer;
 import io.queztl.store.snapshot.SnapshotStore;
+import io.queztl.store.snapshot.VerifiedMachines;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
 import io.queztl.vmm.config.DeviceConfig;
@@ -29,6 +31,10 @@ public final class SnapshotSource implements VmSource {
         }
         // Noted before the files are read, so that a snapshot replaced meanwhile is detected.
         SnapshotStore.Place origin = SnapshotStore.Place.of(saved.snapshot());
+        // A fork's snapshot has just been written, and the engine verifies those of containers.
+        if (saved.script() == null && !SavedContainer.isIn(saved.snapshot())) {
+            VerifiedMachines.requireWhole(saved.snapshot(), context.home());
+        }
         VmFactory factory = context.factory();
         VmConfig config = factory.bootConfig();
         config = config.withDevices(withOverlays(context, saved, config.devices()));
