@@ -16,7 +16,7 @@
 
 #define MOST 200000 /* bytes of environment and words that go through a socket at once */
 #define INTERNAL 125
-#define LAST_MILLIS 5000
+#define LAST_MILLIS 75000 /* after a signal, the guest may take a minute to shut down */
 #define SUFFIX ".sock"
 
 static const char SOURCE[] __attribute__((used)) = "source " SOURCE_HASH;

@@ -136,7 +136,7 @@ public final class Vm implements AutoCloseable {
     }
 
     /**
-     * Force stops the VM and deletes it, on whichever node it is. Its name, output and exit remain
+     * Kills the VM and deletes it, on whichever node it is. Its name, output and exit remain
      * readable here. Does nothing for a VM of {@link VmHost#attach}.
      */
     @Override

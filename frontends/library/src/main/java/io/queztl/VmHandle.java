@@ -229,7 +229,7 @@ final class VmHandle {
 
     private Remains stopAndRemember() {
         try {
-            Failures.run(() -> host.node().stop(id, StopOptions.FORCE));
+            Failures.run(() -> host.node().stop(id, StopOptions.DISCARD));
             return new Remains(exit(), outputBytes());
         } catch (QueztlException e) {
             if (e.code() != Code.NOT_FOUND) {

@@ -78,7 +78,8 @@ public interface Node {
     /**
      * Deletes a VM with its disk and log.
      *
-     * @param force force stop a running VM, instead of refusing to remove it
+     * @param force end a running VM by {@link StopOptions#DISCARD}, instead of refusing to remove
+     *     it
      */
     void remove(String vm, boolean force) throws InterruptedException;
 

@@ -414,12 +414,12 @@ public final class LocalNode implements Node {
     @Override
     public void remove(String vm, boolean force) throws InterruptedException {
         if (force && store().find(vm) == null) {
-            stop(vm, StopOptions.FORCE);
+            stop(vm, StopOptions.DISCARD);
             return;
         }
         StoredVm stored = catalog.persistent(vm);
         if (force) {
-            stop(stored, StopOptions.FORCE);
+            stop(stored, StopOptions.DISCARD);
         } else if (stored.running() || queue.isLaunching(stored.id())) {
             throw new CommandException(
                     ErrorCode.CONFLICT,

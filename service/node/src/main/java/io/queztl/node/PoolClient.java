@@ -4,6 +4,7 @@ import io.queztl.api.LaunchEvent;
 import io.queztl.api.LaunchJson;
 import io.queztl.api.LaunchRequest;
 import io.queztl.api.VmDefinition;
+import io.queztl.api.control.Operation;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
@@ -28,8 +29,8 @@ public final class PoolClient {
     /** The exit status of a process that SIGTERM has ended. */
     private static final int TERMINATED = 143;
 
-    /** How long a client that is being terminated waits for the worker to restore the terminal. */
-    private static final long LAST_SECONDS = 5;
+    /** How long a client that is being terminated waits for the worker to end its guest. */
+    private static final long LAST_SECONDS = Operation.HostShutdown.GRACE_SECONDS + 15;
 
     private final Home home;
 

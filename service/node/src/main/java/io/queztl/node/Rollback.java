@@ -19,11 +19,13 @@ import io.queztl.linux.Reasons;
 import io.queztl.store.snapshot.CloneSpec;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.snapshot.SnapshotManifest;
+import io.queztl.store.snapshot.VerifiedMachines;
 import io.queztl.store.vm.PendingFiles;
 import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
 import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.config.VmException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -56,6 +58,11 @@ final class Rollback {
     /** Returns the VM's name. */
     String run(Consumer<String> progress) throws IOException, InterruptedException {
         check();
+        try {
+            VerifiedMachines.requireWhole(snapshot, node.home());
+        } catch (VmException e) {
+            throw new CommandException(ErrorCode.BAD_IMAGE, String.valueOf(e.getMessage()), e);
+        }
         RestoredState state = RestoredState.of(vm.folder());
         List<String> replaced = externalDisks(definition.spec(), state);
         Guest guest = definition.spec().guest();
@@ -66,7 +73,7 @@ final class Rollback {
                 new Cloner(node, VmRegistry.NONE)
                         .copyImageMetadata(manifest, image.image(), vm, progress);
             }
-            node.stop(vm.id(), StopOptions.FORCE);
+            node.stop(vm.id(), StopOptions.DISCARD);
             try (VmLock _ = VmLock.take(vm)) {
                 next.commit();
                 RootDisk.deleteSuperseded(vm.folder());

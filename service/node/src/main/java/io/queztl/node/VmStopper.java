@@ -9,6 +9,7 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.linux.ChildProcesses;
 import io.queztl.linux.DescriptorSocket;
+import io.queztl.linux.ForeignErrors;
 import io.queztl.linux.LinuxException;
 import io.queztl.linux.Log;
 import io.queztl.linux.Mmap;
@@ -18,6 +19,7 @@ import io.queztl.store.vm.VmRun;
 import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
@@ -35,8 +37,11 @@ import org.jspecify.annotations.Nullable;
 final class VmStopper implements AutoCloseable {
     private static final int SIGKILL = 9;
 
-    /** How long a guest has to flush its disks after its command was killed. */
+    /** How long a guest has to flush its disks after its programs were killed. */
     private static final int KILLED_SECONDS = 15;
+
+    /** How many times it gets that long if it keeps writing. */
+    private static final int KILLED_ROUNDS = 20;
 
     /** How long a runner has to open its control socket, and a killed one to end. */
     private static final int RUNNER_SECONDS = 60;
@@ -61,6 +66,8 @@ final class VmStopper implements AutoCloseable {
         ACCEPTED,
         /** The guest cannot receive the request, for example because GDB has paused it. */
         REFUSED,
+        /** The runner is of an earlier version, which lacks the request. */
+        UNKNOWN,
         NONE
     }
 
@@ -109,15 +116,53 @@ final class VmStopper implements AutoCloseable {
         if (answer == Answer.ACCEPTED && awaitEnd(grace)) {
             return;
         }
-        // A guest whose command is killed still flushes its disks.
-        if (answer == Answer.ACCEPTED
-                || answer == Answer.REFUSED && how.request() == StopOptions.Request.SIGNAL) {
+        if (grace == 0 && how.request() != StopOptions.Request.SIGNAL && !how.discard()) {
+            forceStop(FORCE_SECONDS);
+            return;
+        }
+        if (answer != Answer.NONE) {
+            answer = ask(new Operation.Kill(how.discard()), FORCE_SECONDS);
+        }
+        if (answer == Answer.UNKNOWN) {
             answer = ask(new Operation.Signal(SIGKILL), FORCE_SECONDS);
-            if (answer == Answer.ACCEPTED && awaitEnd(KILLED_SECONDS)) {
-                return;
+        }
+        if (answer != Answer.ACCEPTED || !awaitFlush()) {
+            cutOff(answer);
+        }
+    }
+
+    /** Waits for the end of a guest whose programs are killed, while it writes to its disks. */
+    private boolean awaitFlush() throws InterruptedException {
+        long written = -1;
+        for (int round = 0; !awaitEnd(round == 0 ? 1 : KILLED_SECONDS); round++) {
+            long before = written;
+            written = within(SILENT_SECONDS, this::writtenBytes, 0L);
+            if (written <= before || round == KILLED_ROUNDS) {
+                return awaitEnd(1); // a runner that is ending does not answer
             }
         }
+        return true;
+    }
+
+    private long writtenBytes() {
+        try (ControlClient client = connect()) {
+            return Operations.ask(client, new Operation.Traffic()).ways().stream()
+                    .filter(each -> each.way().equals("write"))
+                    .mapToLong(Operation.Way::bytes)
+                    .sum();
+        } catch (CommandException e) {
+            Log.debug(VmStopper.class, "the progress of a flush", e);
+            return 0;
+        }
+    }
+
+    /** Force stops a guest that was asked to end, unless it has just done so. */
+    private void cutOff(Answer answer) throws InterruptedException {
+        if (stored != null && !stored.running()) {
+            return;
+        }
         forceStop(answer == Answer.NONE ? SILENT_SECONDS : FORCE_SECONDS);
+        Log.warn(VmStopper.class, stored, "VM '%s': %s".formatted(name, Operation.Kill.FORCED_OFF));
     }
 
     /**
@@ -131,7 +176,7 @@ final class VmStopper implements AutoCloseable {
         if (answer == Answer.REFUSED) {
             stop(StopOptions.within(grace)); // which resumes a VM that is paused
         } else if (answer == Answer.NONE || !awaitEnd(grace)) {
-            forceStop(answer == Answer.NONE ? SILENT_SECONDS : FORCE_SECONDS);
+            cutOff(answer);
         }
         return answer != Answer.REFUSED;
     }
@@ -177,9 +222,13 @@ final class VmStopper implements AutoCloseable {
         }
     }
 
-    /** Sends a request from another thread, since even connecting to a hung runner can block. */
     private Answer ask(Operation<Operation.Done> request, int seconds) throws InterruptedException {
-        FutureTask<Answer> task = new FutureTask<>(() -> trySend(request));
+        return within(seconds, () -> trySend(request), Answer.NONE);
+    }
+
+    /** Calls the runner from another thread, since even connecting to a hung one can block. */
+    private <T> T within(int seconds, Callable<T> call, T otherwise) throws InterruptedException {
+        FutureTask<T> task = new FutureTask<>(call);
         Thread.ofPlatform().daemon().name("queztl-stop").start(task);
         try {
             for (int second = 0; second < seconds; second++) {
@@ -189,7 +238,7 @@ final class VmStopper implements AutoCloseable {
                     resumeRunner();
                 }
             }
-            return Answer.NONE;
+            return otherwise;
         } catch (ExecutionException e) {
             throw e.getCause() instanceof RuntimeException cause
                     ? cause
@@ -205,6 +254,10 @@ final class VmStopper implements AutoCloseable {
             return Answer.ACCEPTED;
         } catch (CommandException e) {
             Log.debug(VmStopper.class, "a stop request", e);
+            if (e.getCause() instanceof CommandException cause
+                    && ForeignErrors.isUnknownControlCommand(cause, Operations.name(request))) {
+                return Answer.UNKNOWN;
+            }
             return e.code() == ErrorCode.NOT_FOUND ? Answer.NONE : Answer.REFUSED;
         }
     }
@@ -272,8 +325,9 @@ final class VmStopper implements AutoCloseable {
             }
             ControlClient client = null;
             try {
-                client = catalog.connect(stored == null ? name : stored.id());
-                if (!(request instanceof Operation.Stop stop && stop.force())) {
+                client = connect();
+                if (!(request instanceof Operation.Kill
+                        || (request instanceof Operation.Stop stop && stop.force()))) {
                     resume(client);
                 }
                 Operations.ask(client, request);
@@ -294,6 +348,10 @@ final class VmStopper implements AutoCloseable {
             }
             TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
         }
+    }
+
+    private ControlClient connect() {
+        return catalog.connect(stored == null ? name : stored.id());
     }
 
     /** A paused guest would neither see the request nor flush its disks. */

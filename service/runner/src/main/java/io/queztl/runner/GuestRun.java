@@ -13,7 +13,6 @@ import io.queztl.base.files.MemoryPromise;
 import io.queztl.base.process.OpenJars;
 import io.queztl.base.process.Privileges;
 import io.queztl.base.process.ShutdownHook;
-import io.queztl.devices.virtio.fs.VirtioFs;
 import io.queztl.linux.Log;
 import io.queztl.linux.Reasons;
 import io.queztl.machine.memory.RamFile;
@@ -29,11 +28,13 @@ import io.queztl.runner.console.StdioMode;
 import io.queztl.runner.control.ControlService;
 import io.queztl.runner.control.ControlSocket;
 import io.queztl.runner.control.DeviceControl;
+import io.queztl.runner.control.GuestEnd;
 import io.queztl.runner.control.HealthProbes;
 import io.queztl.runner.control.ResourceControl;
 import io.queztl.runner.control.RunningVm;
 import io.queztl.runner.control.Snapshotter;
 import io.queztl.runner.control.TerminalControl;
+import io.queztl.runner.cpu.DemandWatch;
 import io.queztl.runner.cpu.IdleMemory;
 import io.queztl.runner.cpu.MemoryGuard;
 import io.queztl.runner.cpu.SelectedAccelerator;
@@ -56,10 +57,10 @@ import io.queztl.vmm.builder.Display;
 import io.queztl.vmm.builder.Outcome;
 import io.queztl.vmm.builder.VirtualMachine;
 import io.queztl.vmm.config.AgentConfig;
-import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.DisplayConfig;
 import io.queztl.vmm.config.GpuConfig;
 import io.queztl.vmm.config.ShareConfig;
+import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.gdb.GdbServer;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -96,11 +97,19 @@ final class GuestRun {
     private final @Nullable GuestAgent lastingAgent;
 
     private final CountDownLatch confined = new CountDownLatch(1);
+
+    /** Opens when the guest has ended, its output is written and its disks are closed. */
+    private final CountDownLatch finished = new CountDownLatch(1);
+
     private final GuestStreams streams;
+    private final GuestEndpoints endpoints;
+    private final InitChannel init;
+    private final GuestEnd end;
     private final TranslationCache translations;
     private final @Nullable ScreenService screen;
     private @Nullable CommandWatch commandWatch;
     private @Nullable Thread memoryGuard;
+    private @Nullable DemandWatch demandWatch;
 
     /** The migration that brings the guest, if it does not start here. */
     private final @Nullable IncomingMigration incoming;
@@ -110,6 +119,9 @@ final class GuestRun {
 
     /** Null until the control socket is served. */
     private @Nullable RunningVm running;
+
+    /** Null until then, too. It follows the devices that are added and removed. */
+    private volatile @Nullable Snapshotter snapshotter;
 
     private boolean stopsAtOnce;
 
@@ -141,7 +153,11 @@ final class GuestRun {
         lastingAgent = (incoming == null ? lasts : incoming.setup().agent()) ? built.agent() : null;
         boolean deferred = prebooted != null && prebooted.holdsInput();
         boolean disposable = prebooted != null && deferred && prebooted.isDisposable();
-        streams = new GuestStreams(vm, stdio, built.agent(), deferred, disposable);
+        streams = new GuestStreams(vm, stdio, built.agent(), deferred, disposable, this::quit);
+        endpoints = new GuestEndpoints(vm, built.status());
+        boolean restored = built.phase() == BuiltVm.Phase.TO_RESTORE;
+        init = new InitChannel(vm, built.status(), restored, endpoints, handedOff);
+        end = new GuestEnd(vm, spec.guest(), this::config, init, lastingAgent, streams.command());
         Display display = vm.peripherals().display();
         screen =
                 display == null
@@ -150,6 +166,10 @@ final class GuestRun {
                                 context.home(),
                                 spec.devices(DisplayConfig.class).getFirst(),
                                 display);
+    }
+
+    private VmConfig config() {
+        return snapshotter instanceof Snapshotter present ? present.config() : built.config();
     }
 
     /** Has {@link #awaitEnd} stop the VM before its first instruction. */
@@ -204,6 +224,9 @@ final class GuestRun {
                 incoming.record();
             }
             outcome = vm.awaitExit();
+            if (outcome instanceof Outcome.PoweredOff && end.replacesForceStop()) {
+                outcome = new Outcome.Stopped();
+            }
             if (migrations != null && migrations.awaitEnd() instanceof AnchorProcess anchor) {
                 listener.migrated(anchor);
                 outcome = new Outcome.Migrated();
@@ -218,6 +241,9 @@ final class GuestRun {
             memory.interrupt();
             if (memoryGuard != null) {
                 memoryGuard.interrupt();
+            }
+            if (demandWatch != null) {
+                demandWatch.close();
             }
         }
         vm.finish();
@@ -300,30 +326,20 @@ final class GuestRun {
             built.status().whenEnded(() -> skipShutdown(lock));
         }
         streams.start(spec.guest().commanded(), built.status());
-        GuestEndpoints endpoints = new GuestEndpoints(vm, built.status());
         endpoints.serve(spec, incoming == null && spec.guest() instanceof Guest.Saved);
         if (socket.name() instanceof String name) {
             if (screen != null) {
                 screen.start(name, incoming != null);
             }
-            socket.serve(onceConfined(controlService(probes, endpoints)));
+            socket.serve(onceConfined(controlService(probes)));
         }
     }
 
     /** A guest need not write to a disk that is about to be deleted. */
     private void skipShutdown(VmLock lock) {
-        if (spec.guest() instanceof Guest.Image
-                && spec.devices(DiskConfig.class).isEmpty()
-                && built.config().devices(ShareConfig.class).stream()
-                        .allMatch(share -> !share.writable() || isWrittenBack(share))
-                && lock.vm().isDisposable()) {
+        if (spec.guest() instanceof Guest.Image && !end.holdsWrites() && lock.vm().isDisposable()) {
             vm.switchOff();
         }
-    }
-
-    private boolean isWrittenBack(ShareConfig share) {
-        return vm.devices(VirtioFs.class).stream()
-                .anyMatch(device -> device.tag().equals(share.tag()) && device.isWrittenBack());
     }
 
     /** Reports a command that failed to start, and lets the boot cache finish writing. */
@@ -342,15 +358,34 @@ final class GuestRun {
         }
     }
 
-    /** Runs when a signal ends this process. A guest in the background first shuts down. */
-    private void shutDown() {
-        boolean orderly =
-                listener.isDetached()
-                        && listener.parent() == null
-                        && (incoming == null ? announced : incoming.arrived()).isDone();
+    /** Lets a process that a signal is ending exit. */
+    void closed() {
+        finished.countDown();
+    }
+
+    private Termination termination() {
+        return new Termination(context.home(), socket.name(), vm, this::report);
+    }
+
+    /** Runs when the user types Ctrl-A x. */
+    private void quit() {
+        streams.close(); // the guest may take a while to flush
         try {
-            if (orderly && socket.name() instanceof String name) {
-                Termination.shutDownGuest(context.home(), name, vm, listener);
+            termination().kill(end);
+        } catch (InterruptedException e) {
+            vm.stop();
+        }
+    }
+
+    /** Runs when a signal ends this process. A guest that has data to keep first shuts down. */
+    private void shutDown() {
+        boolean runs = (incoming == null ? announced : incoming.arrived()).isDone();
+        try {
+            if (runs && listener.isDetached() && listener.parent() == null) {
+                termination().withHost(listener);
+            } else if (runs && end.writesOutside()) {
+                termination().stop(end);
+                boolean _ = finished.await(Termination.CLOSING.toSeconds(), TimeUnit.SECONDS);
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -374,10 +409,7 @@ final class GuestRun {
         }
     }
 
-    private ControlServer.Handler controlService(
-            @Nullable HealthProbes probes, GuestEndpoints endpoints) throws IOException {
-        boolean restored = built.phase() == BuiltVm.Phase.TO_RESTORE;
-        InitChannel init = new InitChannel(vm, built.status(), restored, endpoints, handedOff);
+    private ControlServer.Handler controlService(@Nullable HealthProbes probes) throws IOException {
         if (stdio.io().terminal() != null && vm.peripherals().console() == null) {
             init.followWindow(stdio.io());
         }
@@ -408,6 +440,9 @@ final class GuestRun {
                 && vm.ramFile() instanceof RamFile ram) {
             memoryGuard = MemoryGuard.watch(ram, resources::elasticLimit, this::endForMemory);
         }
+        if (spec.maximum().elastic() instanceof VmSpec.Elastic elastic && elastic.onDemand()) {
+            demandWatch = DemandWatch.start(vm::freeGuestBytes, init::checkMemory);
+        }
         Snapshotter snapshots =
                 new Snapshotter(
                         context.home(),
@@ -419,10 +454,12 @@ final class GuestRun {
                         vm,
                         built.origin(),
                         translations::keep);
+        snapshotter = snapshots;
         followDefinition(resources, snapshots);
         ControlService service =
                 new ControlService(
                         running,
+                        end,
                         resources,
                         new TerminalControl(running, stdio, streams.command()),
                         snapshots,

@@ -218,6 +218,7 @@ public final class VmRunner {
             throws IOException, InterruptedException {
         VmSpec spec = context.spec();
         HostIo io = context.stdio().io();
+        GuestRun guest = null;
         try (VirtualMachine vm = built.vm()) {
             if (lock != null && lease != null) {
                 LeaseWatch.start(lock.vm(), lease, vm, io.err());
@@ -234,8 +235,7 @@ public final class VmRunner {
                         .name("queztl-rehearsal")
                         .start(() -> stopWhen(due, vm));
             }
-            GuestRun guest =
-                    new GuestRun(context, built, socket, memory, volumes, listener, incoming);
+            guest = new GuestRun(context, built, socket, memory, volumes, listener, incoming);
             if (dryRun) {
                 guest.stopAtOnce();
             }
@@ -246,6 +246,10 @@ public final class VmRunner {
                 AotTraining.complete(context, built);
             }
             return status;
+        } finally {
+            if (guest != null) {
+                guest.closed();
+            }
         }
     }
 

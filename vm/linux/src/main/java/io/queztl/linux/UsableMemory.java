@@ -58,6 +58,23 @@ public record UsableMemory(long totalBytes, long availableBytes, boolean limited
         return memory;
     }
 
+    /** Returns what this process can still take before the kernel kills one: memory and swap. */
+    public static long roomBytes() {
+        return roomBytes(Path.of("/"));
+    }
+
+    static long roomBytes(Path root) {
+        UsableMemory memory = measure(root);
+        if (memory.totalBytes == Long.MAX_VALUE) {
+            return Long.MAX_VALUE;
+        }
+        long swap = number(read(root.resolve("proc/meminfo")), "SwapFree:") << 10;
+        for (Group group : swap == 0 ? List.<Group>of() : groups(root)) {
+            swap = Math.min(swap, group.swapRoom());
+        }
+        return memory.availableBytes + swap;
+    }
+
     /** Returns the outermost control group whose limit is the total; null if there is none. */
     public @Nullable Path limitingGroup() {
         for (Group group : groups(Path.of("/")).reversed()) {
@@ -68,7 +85,28 @@ public record UsableMemory(long totalBytes, long availableBytes, boolean limited
         return null;
     }
 
-    private record Group(Path folder, Version version) {}
+    private record Group(Path folder, Version version) {
+        long swapRoom() {
+            if (version.equals(V2)) {
+                return Math.max(limit("memory.swap.max") - value("memory.swap.current"), 0);
+            }
+            // These two count memory and swap together.
+            long both = limit("memory.memsw.limit_in_bytes") - value("memory.memsw.usage_in_bytes");
+            return limit("memory.swappiness") == 0
+                    ? 0
+                    : Math.max(
+                            both - Math.max(value(version.limit()) - value(version.usage()), 0), 0);
+        }
+
+        private long value(String file) {
+            return number(read(folder.resolve(file)), "");
+        }
+
+        private long limit(String file) {
+            Matcher number = NUMBER.matcher(read(folder.resolve(file)));
+            return number.lookingAt() ? Long.parseLong(number.group(1)) : Long.MAX_VALUE;
+        }
+    }
 
     private static List<Group> groups(Path root) {
         List<Group> all = new ArrayList<>();

@@ -62,4 +62,18 @@ class UsableMemoryTest {
         assertThat(UsableMemory.measure(root))
                 .isEqualTo(new UsableMemory(8192 * MIB, 4096 * MIB, true));
     }
+
+    @Test
+    void room_includesTheSwapThatTheGroupsAllow() throws IOException {
+        file("proc/meminfo", "MemTotal: 8192 kB\nMemAvailable: 1024 kB\nSwapFree: 4096 kB");
+        file("proc/self/cgroup", "0::/");
+        file("sys/fs/cgroup/memory.swap.max", "max");
+        assertThat(UsableMemory.roomBytes(root)).isEqualTo(5 * MIB);
+        file("sys/fs/cgroup/memory.swap.max", 2 * MIB);
+        file("sys/fs/cgroup/memory.swap.current", MIB);
+        assertThat(UsableMemory.roomBytes(root)).isEqualTo(2 * MIB);
+        file("proc/self/cgroup", "4:memory:/");
+        file("sys/fs/cgroup/memory/memory.swappiness", 0);
+        assertThat(UsableMemory.roomBytes(root)).isEqualTo(MIB);
+    }
 }

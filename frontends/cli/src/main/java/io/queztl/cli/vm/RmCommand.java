@@ -14,7 +14,8 @@ import picocli.CommandLine.Option;
 final class RmCommand extends StoredVmCommand {
     @Option(
             names = {"-f", "--force"},
-            description = "force stop a VM that is running")
+            description =
+                    "kill a VM that is running; its guest first flushes its volumes and attached disks")
     private boolean force;
 
     RmCommand(Home home, HostIo io) {

@@ -28,8 +28,7 @@ final class StopCommand extends VmCommand {
 
     @Option(
             names = "--kill",
-            description =
-                    "send the command SIGKILL, and let the guest flush its disks; --force for a VM without a command")
+            description = "send the command SIGKILL, and let the guest flush its disks")
     private boolean kill;
 
     @Option(

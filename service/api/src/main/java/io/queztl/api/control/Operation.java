@@ -184,6 +184,19 @@ public sealed interface Operation<R extends Record> {
      */
     record Stop(boolean force) implements Plain {}
 
+    /**
+     * Kills the guest's programs, and has it flush its files and end. A paused guest is resumed.
+     * Refused if the guest cannot do that.
+     *
+     * @param discard the VM's root disk is about to be deleted, so the VM is force stopped if its
+     *     guest holds no other writes
+     */
+    record Kill(boolean discard) implements Plain {
+        /** The warning for a guest that has not ended by itself. */
+        public static final String FORCED_OFF =
+                "the guest has not shut down, and is forced off; what it had not flushed is lost.";
+    }
+
     /** Pauses the vCPUs and the guest's clock. */
     record Pause() implements Plain {}
 

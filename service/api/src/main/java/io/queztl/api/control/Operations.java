@@ -22,6 +22,7 @@ public final class Operations {
         all.put("traffic", Operation.Traffic.class);
         all.put("nodes", Operation.Nodes.class);
         all.put("stop", Operation.Stop.class);
+        all.put("kill", Operation.Kill.class);
         all.put("pause", Operation.Pause.class);
         all.put("resume", Operation.Resume.class);
         all.put("suspend", Operation.Suspend.class);

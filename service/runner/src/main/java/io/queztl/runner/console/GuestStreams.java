@@ -47,13 +47,15 @@ public final class GuestStreams implements AutoCloseable {
      * @param agent carries the command's pipes; null if the VM has none
      * @param deferred whether the guest is pre-booted and gets no input until {@link #commandSent}
      * @param disposable whether the VM is switched off when the command exits
+     * @param quit runs when the user types Ctrl-A x
      */
     public GuestStreams(
             VirtualMachine vm,
             StdioMode stdio,
             @Nullable GuestAgent agent,
             boolean deferred,
-            boolean disposable) {
+            boolean disposable,
+            Runnable quit) {
         this.deferred = deferred;
         terminal = stdio.io().terminal() != null;
         command =
@@ -64,8 +66,7 @@ public final class GuestStreams implements AutoCloseable {
         ConsoleInput input = ConsoleInput.of(vm, stdio.io().terminal());
         gate = deferred && command == null ? new Gate(input) : null;
         console =
-                new SerialConsole(
-                        stdio.io(), gate == null ? input : gate, vm::stop, stdio.sendsEof());
+                new SerialConsole(stdio.io(), gate == null ? input : gate, quit, stdio.sendsEof());
     }
 
     /**

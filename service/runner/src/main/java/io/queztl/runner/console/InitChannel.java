@@ -69,9 +69,21 @@ public final class InitChannel {
         port.whenListening(() -> handedOff.thenRun(() -> send(request)));
     }
 
+    /** Has a container that takes memory on demand check what it needs, and may take. */
+    public void checkMemory() {
+        if (isListening() && !machine.paused()) {
+            send("memory");
+        }
+    }
+
+    /** Whether the guest has received its command or settings, and listens. */
+    public boolean isListening() {
+        return port.isListening() && handedOff.isDone();
+    }
+
     /** Sets the size of the serial console; returns false if the guest is not ready for that. */
     public boolean resize(Terminal.Size size) {
-        boolean ready = port.isListening() && handedOff.isDone() && !machine.paused();
+        boolean ready = isListening() && !machine.paused();
         if (ready) {
             send("size " + size.rows() + " " + size.columns());
         }

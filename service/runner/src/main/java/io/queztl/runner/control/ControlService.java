@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ControlService implements ControlServer.Handler {
     private final RunningVm vm;
+    private final GuestEnd end;
     private final ResourceControl resources;
     private final NetworkControl networks;
     private final TerminalControl terminal;
@@ -36,6 +37,7 @@ public final class ControlService implements ControlServer.Handler {
      */
     public ControlService(
             RunningVm vm,
+            GuestEnd end,
             ResourceControl resources,
             TerminalControl terminal,
             Snapshotter snapshots,
@@ -45,6 +47,7 @@ public final class ControlService implements ControlServer.Handler {
         this.screen = screen;
         this.devices = devices;
         this.vm = vm;
+        this.end = end;
         this.resources = resources;
         this.terminal = terminal;
         this.snapshots = snapshots;
@@ -145,6 +148,7 @@ public final class ControlService implements ControlServer.Handler {
             case Operation.NetworkDisconnect leave -> networks.disconnect(leave.network());
             case Operation.HostPorts ports -> networks.hostPorts(ports.ports());
             case Operation.Stop stop -> vm.stop(stop.force());
+            case Operation.Kill kill -> vm.kill(end, kill.discard());
             case Operation.Shutdown _ -> vm.shutdown();
             case Operation.HostShutdown _ -> vm.stopWithHost();
             case Operation.Pause _ -> vm.pause();

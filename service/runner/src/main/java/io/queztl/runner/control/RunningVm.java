@@ -377,6 +377,27 @@ public final class RunningVm {
         }
     }
 
+    /**
+     * Carries out an {@link Operation.Kill}.
+     *
+     * @throws ControlException if the guest cannot flush its files
+     */
+    void kill(GuestEnd end, boolean discard) throws ControlException, InterruptedException {
+        suppressRestart();
+        if (discard && end.stopIfClean()) {
+            return;
+        }
+        // The target of such a migration may be running the guest.
+        if (!pausedByMigration) {
+            resume();
+        }
+        if (pausedByMigration || !end.kill(discard)) {
+            throw new ControlException(
+                    "the guest of VM '%s' cannot be asked to flush its files; use --force."
+                            .formatted(name));
+        }
+    }
+
     /** Presses the power button, and leaves the restart policy in force. */
     void stopWithHost() throws ControlException {
         stopsWithHost = true;

@@ -105,6 +105,7 @@ public final class MigrationControl implements ControlServer.Handler {
             case Operation.MigrationFinish finish -> answer(connection, finish(finish));
             case Operation.Checkpoint request -> checkpoint(request, connection);
             case Operation.Stop stop -> stop(operation, stop.force(), connection);
+            case Operation.Kill kill -> stop(operation, kill.discard(), connection);
             case Operation.Shutdown _, Operation.HostShutdown _ ->
                     stop(operation, false, connection);
             case Operation.Pause _,

@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.VmInfo;
 import io.queztl.node.LocalNode;
+import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -69,5 +70,16 @@ class OrderlyStopTest extends DockerFixture {
         own.done("start", "box");
         assertThat(own.done("exec", "box", "cat", "/log").lines())
                 .containsExactly("sigterm", "signal", "host", "signal", "paused", "signal", "kill");
+    }
+
+    @Test
+    void forcedRemoval_letsTheGuestFlushItsDiskVolume() throws Exception {
+        new LocalNode(home()).volumes().createDisk("kept", Map.of(), 64 << 20);
+        done("run", "-d", "--name=writer", "-v", "kept:/v", image, "sleep", "1000");
+        done("exec", "writer", "sh", "-c", "echo closed >/v/file");
+        done("rm", "-f", "writer");
+        assertThat(done("run", "--rm", "-v", "kept:/v:ro", image, "cat", "/v/file"))
+                .isEqualTo("closed\n");
+        done("volume", "rm", "kept");
     }
 }

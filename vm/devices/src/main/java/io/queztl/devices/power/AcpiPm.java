@@ -81,11 +81,16 @@ public final class AcpiPm implements BusDevice, Snapshottable<AcpiPmState> {
         seenCarry = carries();
     }
 
-    /** Presses the power button: a tap, which asks the guest to shut down. */
-    public void press() {
+    /**
+     * Presses the power button: a tap, which asks the guest to shut down.
+     *
+     * @return whether the guest has enabled the button's interrupt
+     */
+    public boolean press() {
         synchronized (lock) {
             status |= POWER_BUTTON;
             update();
+            return (enable & POWER_BUTTON) != 0;
         }
     }
 

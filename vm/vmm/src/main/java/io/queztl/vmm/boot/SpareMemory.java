@@ -1,5 +1,6 @@
 package io.queztl.vmm.boot;
 
+import io.queztl.linux.UsableMemory;
 import io.queztl.machine.bus.BusDevice;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.vmm.layout.Layout;
@@ -8,7 +9,8 @@ import io.queztl.vmm.layout.Layout;
  * Lets Linux report memory that it has not plugged yet ({@code docs/inside/process-1.md}). The
  * guest writes a number of MiB to one 32-bit port, and the device adds it to the kernel's global
  * counts of all pages and of free pages. The allocator goes by those of its zones. A read gives the
- * machine's RAM in MiB, or 0 if the counters are unknown.
+ * machine's RAM in MiB, or 0 if the counters are unknown. A second port gives the MiB that the host
+ * has left.
  *
  * <p>The state is in the guest's RAM, at {@link Layout#SPARE_MEMORY}:
  *
@@ -18,7 +20,9 @@ import io.queztl.vmm.layout.Layout;
  */
 public final class SpareMemory implements BusDevice {
     /** Number of ports. */
-    public static final int PORTS = 4;
+    public static final int PORTS = 8;
+
+    private static final int ROOM = 4;
 
     private static final long TOTAL = Layout.SPARE_MEMORY;
     private static final long FREE = TOTAL + 8;
@@ -44,6 +48,9 @@ public final class SpareMemory implements BusDevice {
 
     @Override
     public long read(long offset, int size) {
+        if (offset >= ROOM) {
+            return Math.min(UsableMemory.roomBytes() >> 20, 0xffff_ffffL);
+        }
         return isCounter(memory.read64(TOTAL)) && isCounter(memory.read64(FREE))
                 ? memory.ramBytes() >> 20
                 : 0;
@@ -53,12 +60,20 @@ public final class SpareMemory implements BusDevice {
     public synchronized void write(long offset, int size, long value) {
         long total = memory.read64(TOTAL);
         long free = memory.read64(FREE);
-        if (isCounter(total) && isCounter(free)) {
+        if (offset < ROOM && isCounter(total) && isCounter(free)) {
             long pages = (value - memory.read64(ADDED)) * PAGES_PER_MIB;
             memory.write64(ADDED, value);
             memory.add64(total, pages);
             memory.add64(free, pages);
         }
+    }
+
+    /** Returns the guest's free memory, without what is not plugged; -1 if that is unknown. */
+    public long freeBytes() {
+        long free = memory.read64(FREE);
+        return isCounter(free)
+                ? Math.max((memory.read64(free) / PAGES_PER_MIB - memory.read64(ADDED)) << 20, 0)
+                : -1;
     }
 
     private boolean isCounter(long address) {

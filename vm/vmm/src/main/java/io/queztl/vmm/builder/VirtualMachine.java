@@ -13,6 +13,7 @@ import io.queztl.machine.node.Distribution;
 import io.queztl.machine.state.Snapshottable;
 import io.queztl.machine.time.Clock;
 import io.queztl.vmm.boot.LoadedLinux;
+import io.queztl.vmm.boot.SpareMemory;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.VmException;
@@ -27,6 +28,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -60,7 +62,7 @@ public final class VirtualMachine implements AutoCloseable {
     }
 
     private final Board board;
-    private final Runnable powerButton;
+    private final BooleanSupplier powerButton;
     private final Accelerator accelerator;
     private final VcpuEvents events;
     private final List<VcpuThread> vcpus;
@@ -95,7 +97,7 @@ public final class VirtualMachine implements AutoCloseable {
     VirtualMachine(
             Board board,
             PciSlots slots,
-            Runnable powerButton,
+            BooleanSupplier powerButton,
             Accelerator accelerator,
             @Nullable Consumer<String> trace,
             @Nullable SavedMachine origin) {
@@ -531,9 +533,13 @@ public final class VirtualMachine implements AutoCloseable {
         }
     }
 
-    /** Presses the power button: a guest that listens switches itself off. */
-    public void powerButton() {
-        powerButton.run();
+    /**
+     * Presses the power button: a guest that listens switches itself off.
+     *
+     * @return false if the guest has no driver for it
+     */
+    public boolean powerButton() {
+        return powerButton.getAsBoolean();
     }
 
     /** Ends the VM as if its plug was pulled; returns at once. */
@@ -605,6 +611,11 @@ public final class VirtualMachine implements AutoCloseable {
     /** What has gone through its disks and networks. */
     public List<Meters.Way> traffic() {
         return board.meters.traffic();
+    }
+
+    /** See {@link SpareMemory#freeBytes}; not after {@link #close}. */
+    public long freeGuestBytes() {
+        return new SpareMemory(board.memory).freeBytes();
     }
 
     /** Optional devices to work with. */
