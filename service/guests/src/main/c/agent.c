@@ -13,6 +13,7 @@
  *   agent -m TEXT...
  *   agent -r [PATH...]
  *   agent -wTAG
+ *   agent -x
  *
  *   PROGRAM  is run at once, and its end is the agent's; without one, the agent stays.
  *   -a  sets the extended attributes of what was unpacked in FOLDER from the tar archive that
@@ -31,6 +32,7 @@
  *   -s  limits, groups and capabilities of PROGRAM
  *   -t  PROGRAM has the streams that the agent has, a terminal or not, and no agent
  *   -w  leaves a process that refreshes the open files of a shared folder when the host writes to them
+ *   -x  copies a tar archive of files in the working directory from a pipe, and adds their capabilities
  */
 #include "agent.h"
 
@@ -344,6 +346,7 @@ static int begin(int count, char **words)
     if (count == 3 && same(words[1], "-g")) return grow(words[2]);
     if (count == 2 && same(words[1], "-c")) return !set_date();
     if (count > 2 && same(words[1], "-m")) return search_memory(words + 2, count - 2);
+    if (count == 2 && same(words[1], "-x")) return !add_capabilities();
     if (count == 2 && same(words[1], "-f")) return freeze_file_systems();
     if (count == 2 && starts(words[1], "-e")) return replay_changes(words[1] + 2);
     if (count == 2 && starts(words[1], "-w")) {

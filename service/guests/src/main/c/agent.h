@@ -115,6 +115,7 @@ int serve_as_init(int command);
 
 /* attributes.c: false if not all could be set. */
 int set_attributes(const char *folder, long at);
+int add_capabilities(void); /* false if a stream fails */
 
 /* events.c: these return the exit status. */
 int replay_changes(const char *tag);

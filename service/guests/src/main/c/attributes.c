@@ -1,4 +1,4 @@
-/* Extended attributes of files that were unpacked from a tar archive: the guest's tar passes over them. */
+/* Extended attributes of the files in tar archives: the guest's tar passes over them. */
 #include "agent.h"
 
 #define BLOCK 512
@@ -38,8 +38,8 @@ static void name_of_entry(void)
     append(at, header, 100);
 }
 
-/* Records "LENGTH KEY=VALUE\n"; false if the kernel refuses one. */
-static int set(long bytes)
+/* Records "LENGTH KEY=VALUE\n": sets the attributes, or else takes the path. False if the kernel refuses one. */
+static int take_records(long bytes, int attributes)
 {
     static const char prefix[] = "SCHILY.xattr.";
     const char *file = path;
@@ -55,7 +55,11 @@ static int set(long bytes)
         char *key = records + i + 1, *value = key;
         while (value < records + next && *value != '=') value++;
         if (value == records + next) return 0;
-        if (!starts(key, prefix)) continue;
+        if (!attributes && starts(key, "path=")) {
+            size_t size = records + next - value - 2;
+            append(0, (unsigned char *)value + 1, size < sizeof path ? size : 0);
+        }
+        if (!attributes || !starts(key, prefix)) continue;
         *value++ = 0;
         long error = SYS(lsetxattr, file, key + sizeof prefix - 1, value, records + next - 1 - value, 0);
         /* Shared folders have none, and tar may have left the file out. */
@@ -82,11 +86,69 @@ int set_attributes(const char *folder, long at)
         } else if (type != 'K' && type != 'g' && type != 'V') {
             if (bytes && type != '1') {
                 if (!named) name_of_entry();
-                done &= set(bytes);
+                done &= take_records(bytes, 0) && take_records(bytes, 1);
             }
             bytes = named = 0;
         }
         at += (size + BLOCK - 1) & -BLOCK;
     }
     return done;
+}
+
+/* ---- packing */
+
+/* Reads or writes all of the bytes. */
+static int transfer(int call_number, int file, void *data, long bytes)
+{
+    for (long at = 0, n; at < bytes; at += n) {
+        if ((n = call(call_number, file, (long)data + at, bytes - at, 0, 0)) <= 0) return 0;
+    }
+    return 1;
+}
+
+static void put_octal(unsigned char *to, int digits, long value)
+{
+    for (to[digits] = 0; digits--; value >>= 3) to[digits] = '0' + (value & 7);
+}
+
+/* Writes a pax header, if the file at the path has capabilities. */
+static int put_capability(void)
+{
+    static const char key[] = "00 SCHILY.xattr.security.capability=";
+    unsigned char pax[2 * BLOCK] = {0}, *record = pax + BLOCK;
+    long bytes = SYS(lgetxattr, path, "security.capability", record + sizeof key - 1, 32), sum = 0;
+    if (bytes <= 0) return 1;
+    bytes += sizeof key;
+    memcpy(record, key, sizeof key - 1);
+    memcpy(record, decimal(bytes), 2);
+    record[bytes - 1] = '\n';
+    memcpy(pax, header, BLOCK);
+    pax[156] = 'x';
+    put_octal(pax + 124, 11, bytes);
+    memset(pax + 148, ' ', 8);
+    for (int i = 0; i < BLOCK; i++) sum += pax[i];
+    put_octal(pax + 148, 6, sum);
+    return transfer(__NR_write, 1, pax, sizeof pax);
+}
+
+int add_capabilities(void)
+{
+    SYS(fcntl, 0, F_SETPIPE_SZ, 1 << 20);
+    for (int named = 0; transfer(__NR_read, 0, header, BLOCK);) {
+        long left = (size_of_entry() + BLOCK - 1) & -BLOCK;
+        int type = header[156];
+        if (type == '0' && !named) name_of_entry();
+        if (type == '0' && !put_capability()) return 0;
+        if (!transfer(__NR_write, 1, header, BLOCK)) return 0;
+        if (type == 'L' && left < (long)sizeof path) {
+            if (!transfer(__NR_read, 0, path, left) || !transfer(__NR_write, 1, path, left)) return 0;
+            path[left] = 0;
+            left = 0;
+        }
+        named = type == 'L';
+        for (long n; left > 0; left -= n) {
+            if ((n = call(__NR_splice, 0, 0, 1, 0, left)) <= 0) return 0;
+        }
+    }
+    return 1;
 }

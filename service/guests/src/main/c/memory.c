@@ -9,9 +9,13 @@
 #define SLOTS "/sys/bus/acpi/devices/PNP0C80:"
 #define MIB (1UL << 20)
 #define SPARE_PORT 0x648
+#define ROOM_PORT 0x64c
 #define KERNEL_BYTES (64 * MIB)
 #define LEAST_FREE (512 * MIB)
 #define LEAST_CACHE (1024 * MIB)
+#define HOST_RESERVE (96 * MIB)
+#define LEAST_CEILING (128 * MIB)
+#define STARVED_MILLIS 5000
 #define PLUG_MILLIS 30000
 #define BUSY_MILLIS 50
 #define BUSY_ROUNDS 10
@@ -20,6 +24,7 @@
 static char text[8192];
 static int on_demand, next_slot, slots_left = 1, busy_rounds, events = -1, requests = -1;
 static uint64_t kills;
+static uint64_t ceiling, starved_since; /* 0 while the host has memory */
 static uint64_t shown_spare; /* what /proc/meminfo counts as free, although it is not plugged */
 
 /* The number behind a key at the start of a line of the text. */
@@ -39,10 +44,13 @@ static uint64_t read_total(void)
     return (field("MemTotal:") << 10) - shown_spare;
 }
 
-/* Has the host add the memory that can still be plugged to what the kernel reports, or add none. */
-static void show_spare(int wanted)
+/*
+ * Has the host add the memory that can still be plugged to what the kernel reports, or add none.
+ * Returns the machine's size; 0 if it is unknown.
+ */
+static uint64_t show_spare(int wanted)
 {
-    if (SYS(ioperm, SPARE_PORT, 4, 1) < 0) return;
+    if (SYS(ioperm, SPARE_PORT, 4, 1) < 0) return 0;
     uint32_t machine = read_port(SPARE_PORT);
     if (machine && machine != ~0U) {
         /* An earlier keeper may have left some. */
@@ -52,6 +60,7 @@ static void show_spare(int wanted)
         write_port(SPARE_PORT, shown_spare / MIB);
     }
     SYS(ioperm, SPARE_PORT, 4, 0);
+    return machine == ~0U ? 0 : machine * MIB;
 }
 
 /* 0 for no limit. */
@@ -91,36 +100,86 @@ static uint64_t larger(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
+static uint64_t smaller(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static uint64_t now_millis(void)
+{
+    int64_t time[2];
+    SYS(clock_gettime, 1 /* CLOCK_MONOTONIC */, time);
+    return time[0] * 1000 + time[1] / 1000000;
+}
+
+/*
+ * What the cgroup may have until the host is asked again: others grow too, so it gets half of the host's
+ * room. A large container is refused earlier than a small one. Freed pages take some seconds to reach
+ * the host, so programs beyond the ceiling are throttled that long before one is killed.
+ */
+static uint64_t ask_host(void)
+{
+    read_file(CGROUP "memory.current", text, sizeof text);
+    uint64_t current = field("");
+    uint64_t room = SYS(ioperm, ROOM_PORT, 4, 1) < 0 ? ~0U : read_port(ROOM_PORT);
+    uint64_t reserve = HOST_RESERVE + current / 16;
+    SYS(ioperm, ROOM_PORT, 4, 0);
+    if (room * MIB > reserve) {
+        ceiling = starved_since = 0;
+        return larger(current + (room * MIB - reserve) / 2, LEAST_CEILING);
+    }
+    ceiling = larger(smaller(ceiling ? ceiling : ~0UL, current + 8 * MIB), LEAST_CEILING);
+    if (current <= ceiling + ceiling / 128) {
+        starved_since = 0;
+    } else if (!starved_since) {
+        starved_since = now_millis();
+    } else if (now_millis() - starved_since > STARVED_MILLIS) {
+        /* The write returns when the kernel has reclaimed or killed enough. */
+        set_limit(CGROUP "memory.max", ceiling);
+        set_limit(CGROUP "memory.max", 0);
+        starved_since = 0;
+        report_kills();
+    }
+    return ceiling;
+}
+
 /*
  * memory.high wakes the keeper, and holds the programs back until it has plugged more. It also bounds
  * the page cache, which the host could not reclaim.
  */
 static void follow_demand(void)
 {
-    uint64_t total, used;
-    for (;; plug()) {
+    uint64_t total, used, allowed = ask_host();
+    for (;;) {
         total = read_total();
         used = total + shown_spare - (field("MemAvailable:") << 10);
-        if (!slots_left || total - used >= larger(used / 4, LEAST_FREE)) break;
+        if (!slots_left || ceiling || total - used >= larger(used / 4, LEAST_FREE)) break;
+        /* memory.high does not apply to the kernel's own memory, nor within a system call before Linux 5.18. */
+        if (total - used < LEAST_FREE) write_file(CGROUP "cpu.max", "1000", 4);
+        plug();
+        if (total - used < LEAST_FREE) write_file(CGROUP "cpu.max", "max", 3);
     }
     uint64_t room = (field("MemFree:") + field("Active:") + field("Inactive:") + field("Unevictable:")) << 10;
     room -= shown_spare;
     uint64_t margin = 128 * MIB + total / 32, enough = used + used / 4 + LEAST_CACHE;
     /* Without further slots, a program that needs more is to be killed and not throttled. */
-    set_limit(CGROUP "memory.high", room > enough + margin ? enough : slots_left && room > margin ? room - margin : 0);
+    uint64_t high = room > enough + margin ? enough : slots_left && room > margin ? room - margin : ~0UL;
+    high = smaller(high, allowed);
+    set_limit(CGROUP "memory.high", high < total ? high : 0);
 }
 
-/* Each line is SIZE:LIMIT, the machine's size in MiB and the cgroup's limit in bytes. */
+/* Each line is SIZE:LIMIT, the machine's size in MiB and the cgroup's limit in bytes; empty ones only wake the keeper. */
 static void take_requests(void)
 {
     char lines[4096];
     long bytes = SYS(read, requests, lines, sizeof lines - 1);
+    while (bytes > 0 && lines[bytes - 1] == '\n') bytes--;
     if (bytes <= 0) return;
     const char *at = lines + bytes - 1;
     lines[bytes] = 0;
     while (at > lines && at[-1] != '\n') at--;
     uint64_t size = read_number(&at), limit = read_number(&at);
-    on_demand = 0;
+    on_demand = ceiling = 0;
     show_spare(0);
     set_limit(CGROUP "memory.high", 0);
     /* "uid" is the memory that the machine has without this slot. */
@@ -140,6 +199,14 @@ void report_kills(void)
     SYS(close, port);
 }
 
+/* Linux gives a protocol's buffers a share of the memory that it boots with: three thresholds, in pages. */
+static void size_buffers(const char *path, uint64_t bytes)
+{
+    char value[48], *end = value;
+    for (int i = 0; i < 3; i++) end = copy_text(copy_text(end, decimal((bytes >> 14) * "\3\4\6"[i])), " ");
+    write_file(path, value, end - value);
+}
+
 void prepare_memory(const char *settings)
 {
     SYS(mknod, REQUESTS, S_IFIFO | 0600, 0);
@@ -152,7 +219,11 @@ void prepare_memory(const char *settings)
      * of huge pages may not, so one large read would use up the memory without waking the keeper.
      */
     write_file("/sys/kernel/mm/transparent_hugepage/defrag", "always", 6);
-    show_spare(1);
+    uint64_t machine = show_spare(1);
+    if (machine) {
+        size_buffers("/proc/sys/net/ipv4/tcp_mem", machine / 16);
+        size_buffers("/proc/sys/net/ipv4/udp_mem", machine / 8);
+    }
     follow_demand();
 }
 
@@ -165,10 +236,10 @@ void watch_memory(int signals)
     }
     /* A full page cache raises events without a pause. */
     struct pollfd wait[] = {{signals, POLLIN, 0}, {requests, POLLIN, 0}, {busy_rounds ? -1 : events, POLLPRI, 0}};
-    SYS(poll, wait, 3, busy_rounds ? BUSY_MILLIS : on_demand && next_slot ? CALM_MILLIS : -1);
+    SYS(poll, wait, 3, busy_rounds ? BUSY_MILLIS : on_demand && (next_slot || ceiling) ? CALM_MILLIS : -1);
     if (wait[0].revents) return;
     if (wait[1].revents) take_requests();
-    busy_rounds = wait[2].revents ? BUSY_ROUNDS : busy_rounds ? busy_rounds - 1 : 0;
+    busy_rounds = wait[1].revents || wait[2].revents ? BUSY_ROUNDS : busy_rounds ? busy_rounds - 1 : 0;
     report_kills();
     if (on_demand) follow_demand();
 }

@@ -24,6 +24,7 @@ import io.queztl.images.tree.FileNode;
 import io.queztl.store.vm.PendingFiles;
 import io.queztl.vmm.boot.AnyCompression;
 import io.queztl.vmm.config.DiskConfig;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -46,6 +47,22 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ArchiveRoutes {
     private static final String PATH_STAT = "X-Docker-Container-Path-Stat: ";
+
+    /**
+     * The agent adds the files' capabilities, unless it is of a version that does not name them.
+     */
+    private static final String PACK =
+            """
+            cd %s || exit
+            set -- tar -c -f - -- %s
+            grep -qs security.capability /dev/.queztl/agent || exec "$@"
+            set -o pipefail
+            "$@" | /dev/.queztl/agent -x
+            """;
+
+    /** The agent cannot read the headers from a pipe. */
+    private static final String SET_ATTRIBUTES =
+            "f=/dev/.queztl/attributes.$$; cat >$f && /dev/.queztl/agent -a %s 0 <$f; s=$?; rm -f $f; exit $s";
 
     private final Containers containers;
 
@@ -228,11 +245,9 @@ public final class ArchiveRoutes {
             int status =
                     containers.runScript(
                             container,
-                            "exec tar -c -f - -C %s -- %s"
-                                    .formatted(
-                                            ShellText.quoted(
-                                                    slash <= 0 ? "/" : bare.substring(0, slash)),
-                                            ShellText.quoted(name.isEmpty() ? "." : name)),
+                            PACK.formatted(
+                                    ShellText.quoted(slash <= 0 ? "/" : bare.substring(0, slash)),
+                                    ShellText.quoted(name.isEmpty() ? "." : name)),
                             null,
                             out);
             if (status != 0) {
@@ -365,12 +380,13 @@ public final class ArchiveRoutes {
                 putIntoStopped(container, path, tar);
             } else {
                 String quoted = ShellText.quoted(path);
+                AttributeHeaders scanned = new AttributeHeaders(tar);
                 int status =
                         containers.runScript(
                                 container,
                                 "[ -d %s ] || exit 44; exec tar -x --numeric-owner -f - -C %s"
                                         .formatted(quoted, quoted),
-                                InputSource.of(tar),
+                                InputSource.of(scanned),
                                 OutputStream.nullOutputStream());
                 if (status == 44) {
                     throw noFolder(container, path);
@@ -386,10 +402,27 @@ public final class ArchiveRoutes {
                             "cannot unpack the archive in the container: tar exited with status %d."
                                     .formatted(status));
                 }
+                setAttributes(container, path, scanned.collected());
             }
         }
         containers.audit().done("vm.cp", container.vm().title() + " to " + path);
         exchange.empty(200);
+    }
+
+    private void setAttributes(Container container, String path, byte[] headers)
+            throws DockerException, IOException {
+        if (headers.length > 0
+                && containers.runScript(
+                                container,
+                                SET_ATTRIBUTES.formatted(ShellText.quoted(path)),
+                                InputSource.of(new ByteArrayInputStream(headers)),
+                                OutputStream.nullOutputStream())
+                        != 0) {
+            throw new DockerException(
+                    DockerException.FAILED,
+                    "cannot set the extended attributes of the files that were copied to %s."
+                            .formatted(path));
+        }
     }
 
     /**

@@ -2,10 +2,13 @@ package io.queztl.docker.archive;
 
 import io.queztl.api.resource.VolumeInfo;
 import io.queztl.api.resource.VolumeService;
+import io.queztl.base.CommandException;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.MountPoint;
 import io.queztl.docker.http.DockerException;
+import io.queztl.guests.oci.Account;
 import io.queztl.guests.oci.DiskFolder;
+import io.queztl.guests.oci.RootDisk;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.channels.Channels;
@@ -35,12 +38,13 @@ import org.jspecify.annotations.Nullable;
 final class MountedFiles {
     private static final int DEEPEST = 256;
 
+    private final Container container;
     private final List<Mount> mounts = new ArrayList<>();
 
     /** The targets of disk volumes. */
     private final List<String> disks = new ArrayList<>();
 
-    private record Mount(String target, Path source, String subpath) {}
+    private record Mount(String target, Path source, String subpath, boolean volume) {}
 
     /**
      * The status of a file.
@@ -56,6 +60,7 @@ final class MountedFiles {
     }
 
     MountedFiles(Container container, VolumeService volumes) throws DockerException, IOException {
+        this.container = container;
         for (MountPoint point : container.mounts()) {
             VolumeInfo volume = volumes.find(point.source());
             if (volume != null && volume.disk() != null) {
@@ -67,7 +72,12 @@ final class MountedFiles {
             if (source.isAbsolute()
                     && Files.exists(source)
                     && !(point.filled() && container.vm().run() == null && isEmpty(source))) {
-                mounts.add(new Mount(point.target(), source.toRealPath(), point.subpath()));
+                mounts.add(
+                        new Mount(
+                                point.target(),
+                                source.toRealPath(),
+                                point.subpath(),
+                                volume != null && !Files.isSymbolicLink(source)));
             }
         }
     }
@@ -107,15 +117,36 @@ final class MountedFiles {
     }
 
     /** Adds what the mounts have at and below a path to an archive, under a name. */
-    void copy(String path, String name, TarArchiveOutputStream tar) throws IOException {
-        visit(path, (folder, file) -> copy(folder, file, DiskFolder.bytes(name), tar, 0));
+    void copy(String path, String name, TarArchiveOutputStream tar)
+            throws DockerException, IOException {
+        copyOne(path, name, tar);
         String below = MountPoint.clean(path).replaceFirst("/?$", "/");
         for (Mount mount : mounts) {
             if (mount.target.startsWith(below)) {
-                String inner =
-                        DiskFolder.bytes(name + "/" + mount.target.substring(below.length()));
-                visit(mount.target, (folder, file) -> copy(folder, file, inner, tar, 0));
+                copyOne(mount.target, name + "/" + mount.target.substring(below.length()), tar);
             }
+        }
+    }
+
+    private void copyOne(String path, String name, TarArchiveOutputStream tar)
+            throws DockerException, IOException {
+        if (around(path) instanceof Mount mount) {
+            try (GuestView view = new GuestView(mount.source, mount.volume, account())) {
+                visit(
+                        path,
+                        (folder, file) -> copy(view, folder, file, DiskFolder.bytes(name), tar, 0));
+            }
+        }
+    }
+
+    /** The container's user, who owns the files that have no other owner. */
+    private Account account() throws DockerException, IOException {
+        String user = container.config().text("User");
+        try {
+            return Account.find(
+                    user.isEmpty() ? "0:0" : user, RootDisk.existing(container.vm().folder()));
+        } catch (CommandException e) {
+            return new Account(0, 0, List.of(), "/"); // such a container cannot have run
         }
     }
 
@@ -177,6 +208,7 @@ final class MountedFiles {
 
     /** Sockets and pipes are left out. */
     private static Status copy(
+            GuestView view,
             SecureDirectoryStream<Path> folder,
             Path file,
             String name,
@@ -189,12 +221,13 @@ final class MountedFiles {
         Status status = status(folder, file);
         switch (status.mode & 0170000) {
             case 0040000 -> {
-                tar.putArchiveEntry(entry(name + "/", TarConstants.LF_DIR, status));
+                view.put(entry(name + "/", TarConstants.LF_DIR, status), file, tar);
                 tar.closeArchiveEntry();
                 try (SecureDirectoryStream<Path> inner =
                         folder.newDirectoryStream(file.getFileName(), LinkOption.NOFOLLOW_LINKS)) {
                     for (Path each : inner) {
                         copy(
+                                view,
                                 inner,
                                 each,
                                 name + "/" + DiskFolder.bytes(each.getFileName().toString()),
@@ -204,7 +237,7 @@ final class MountedFiles {
                 }
             }
             case 0120000 -> {
-                tar.putArchiveEntry(entry(name, TarConstants.LF_SYMLINK, status));
+                view.put(entry(name, TarConstants.LF_SYMLINK, status), file, tar);
                 tar.closeArchiveEntry();
             }
             case 0100000 -> {
@@ -215,7 +248,7 @@ final class MountedFiles {
                                         Set.of(
                                                 StandardOpenOption.READ,
                                                 LinkOption.NOFOLLOW_LINKS)))) {
-                    tar.putArchiveEntry(entry(name, TarConstants.LF_NORMAL, status));
+                    view.put(entry(name, TarConstants.LF_NORMAL, status), file, tar);
                     in.transferTo(tar);
                     tar.closeArchiveEntry();
                 }

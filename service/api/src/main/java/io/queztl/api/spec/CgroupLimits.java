@@ -21,7 +21,18 @@ public record CgroupLimits(long memoryBytes, long cpuPercent, long elasticBytes)
                                 && bytes < vmBytes
                         ? bytes
                         : 0;
-        return new CgroupLimits(vmBytes - kernel, cpuPercent, elastic == null ? 0 : vmBytes);
+        return new CgroupLimits(
+                vmBytes - kernel, cpuPercent, elastic == null ? 0 : vmBytes + bytesForCpus(spec));
+    }
+
+    /**
+     * Returns what an elastic guest with a limit gets beside its memory, because its kernel needs
+     * 1.5 MiB for each vCPU. Two of them are included in {@link ProcessSettings#kernelMemory}.
+     */
+    public static long bytesForCpus(VmSpec spec) {
+        return spec.maximum().elastic() instanceof VmSpec.Elastic elastic && !elastic.onDemand()
+                ? Math.ceilDiv(Math.max(spec.mostCpus() - 2, 0) * 3L, 2) << 20
+                : 0;
     }
 
     /** Returns the limits that a VM starts with. */

@@ -23,7 +23,8 @@ public final class KernelCommandLine {
 
     /**
      * A container's cgroup would otherwise account for pressure at each context switch, and for
-     * each kernel object and socket buffer. The VM's memory limits these anyway.
+     * each kernel object and socket buffer. The VM's memory limits these, and the host reports
+     * their growth to a guest that takes memory on demand.
      */
     private static final String CONTAINER = "cgroup_disable=pressure cgroup.memory=nokmem,nosocket";
 

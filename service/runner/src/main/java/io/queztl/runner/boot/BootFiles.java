@@ -1,5 +1,6 @@
 package io.queztl.runner.boot;
 
+import io.queztl.api.spec.CgroupLimits;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
@@ -220,7 +221,11 @@ public final class BootFiles implements AutoCloseable {
                 .withSpareMemory(
                         spec.maximum().elastic() == null
                                 ? 0
-                                : spec.mostMemory() - spec.memoryBytes())
+                                : Math.max(
+                                        spec.mostMemory()
+                                                - spec.memoryBytes()
+                                                - CgroupLimits.bytesForCpus(spec),
+                                        0))
                 .withNodes(spec.nodes() == null ? 1 : spec.nodes().count())
                 .withTimeScale(spec.timeScale() == null ? 1 : spec.timeScale())
                 .withCpuModel(spec.cpuModel())

@@ -241,7 +241,9 @@ public final class Layout {
     /** The host's date, eight ports, for the agent. */
     public static final int HOST_DATE_PORT = 0x640;
 
-    /** The memory that a container has not plugged yet, four ports, for the agent. */
+    /**
+     * The memory that a container has not plugged yet, and the host's, eight ports, for the agent.
+     */
     public static final int SPARE_MEMORY_PORT = 0x648;
 
     /** pvpanic (optional). */
