@@ -116,7 +116,7 @@ public final class GuestEnd {
             init.stop("KILL");
         } else if (ready != null) {
             Thread.ofPlatform().daemon().name("queztl-agent").start(() -> syncAndStop(ready));
-        } else if (isBooting()) {
+        } else if (isBooting() || !(holdsWrites() || CloneSpec.hasRootDisk(origin()))) {
             machine.stop();
         } else {
             return discard && machine.powerButton();
