@@ -38,6 +38,6 @@ record AddressChoice(NamedNetwork network, @Nullable String requested, IntPredic
                 return Subnet.text(address);
             }
         }
-        throw new IOException("all its addresses are in use");
+        throw new NetworkFullException("all its addresses are in use", null);
     }
 }

@@ -3,7 +3,7 @@ package io.queztl.devices.net;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
-/** A switch, or a network between VMs, has no free port. */
+/** A switch, or a network between VMs, has no free port or address. */
 public final class NetworkFullException extends IOException {
     private static final long serialVersionUID = 1L;
 

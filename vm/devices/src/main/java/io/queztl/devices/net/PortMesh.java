@@ -19,8 +19,8 @@ import java.util.List;
  * {@link FrameStream}. Each direction has a bounded buffer.
  */
 final class PortMesh implements AutoCloseable {
-    /** The most other ports. */
-    static final int MAX_PEERS = 64;
+    /** The most other ports; about as many as a bridge of Linux has. */
+    static final int MAX_PEERS = 1000;
 
     /** The bound of a send buffer for packets that must not be dropped. */
     static final int URGENT_BYTES = 2 * HeldPackets.MAX_BYTES;

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Asks the members of a {@link NamedNetwork} who they are, without being one. */
 public final class RollCall {
-    private static final int MOST = 1000;
+    private static final int MOST = 2 * PortMesh.MAX_PEERS;
     private static final long WAIT_NANOS = TimeUnit.SECONDS.toNanos(2);
     private static final long STEP_MILLIS = 2;
 

@@ -12,6 +12,7 @@ import io.queztl.devices.net.InternetChecksum;
 import io.queztl.devices.net.IpAddress;
 import io.queztl.devices.net.Ipv6Subnet;
 import io.queztl.devices.net.NamedNetwork;
+import io.queztl.devices.net.NetworkFullException;
 import io.queztl.devices.net.RollCall;
 import io.queztl.devices.net.Subnet;
 import io.queztl.testkit.random.Seeds;
@@ -88,6 +89,25 @@ class NamedNetworkTest {
                                 each == other
                                         || each.network.networks().getFirst().reaches(address));
             }
+        }
+    }
+
+    @Test
+    void members_areLimitedByTheSubnet() throws Exception {
+        NamedNetwork network = network("large", "10.89.8.0/25");
+        List<Endpoint> members = new ArrayList<>();
+        try {
+            for (int i = 0; i < 70; i++) {
+                members.add(Endpoint.join(network, null, List.of()));
+            }
+            int first = members.getFirst().self().address();
+            await("a route").until(() -> members.getLast().reaches(first));
+            assertThatThrownBy(() ->
+                            Endpoint.join(
+                                    network, null, List.of(), _ -> false, ExtraAddresses.NONE))
+                    .isInstanceOf(NetworkFullException.class);
+        } finally {
+            members.forEach(Endpoint::close);
         }
     }
 
