@@ -37,6 +37,11 @@ public final class ForeignErrors {
         return says(e, "permission denied");
     }
 
+    /** EPIPE. A TCP socket reports it for a reset that has followed the peer's end of data. */
+    public static boolean isBrokenPipe(IOException e) {
+        return says(e, "broken pipe");
+    }
+
     /** The JDK's class file library has refused a method of more than 64 KiB. */
     public static boolean isMethodTooLong(IllegalArgumentException e) {
         return says(e, "code length");

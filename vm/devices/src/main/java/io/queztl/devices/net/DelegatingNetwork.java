@@ -41,6 +41,11 @@ public abstract class DelegatingNetwork implements NetworkBackend {
     }
 
     @Override
+    public void guestMacChanged(long before, long mac) {
+        inner.guestMacChanged(before, mac);
+    }
+
+    @Override
     public int queues() {
         return inner.queues();
     }

@@ -51,6 +51,9 @@ public interface NetworkBackend extends AutoCloseable {
      */
     void receiverReady();
 
+    /** The driver has given the interface another Ethernet address. Must not wait. */
+    default void guestMacChanged(long before, long mac) {}
+
     /** How many queues of packets it can serve at the same time; one, if not overridden. */
     default int queues() {
         return 1;

@@ -6,6 +6,7 @@ import io.queztl.devices.net.user.FlowKey;
 import io.queztl.devices.net.user.FlowReader;
 import io.queztl.devices.net.user.StackMigration;
 import io.queztl.devices.net.user.UserConnectionState;
+import io.queztl.devices.net.user.UserNetworkLimits;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -33,7 +34,9 @@ final class Tether {
     /** Beyond this much for the anchor, packets are dropped. */
     private static final int MAX_QUEUED_BYTES = 32 << 20;
 
-    private static final int MAX_FLOWS = 1 << 14;
+    /** More than any network has. */
+    private static final int MAX_FLOWS = 2 * UserNetworkLimits.MOST_CONNECTIONS;
+
     private static final long RETRY_MILLIS = 50;
 
     private enum State {

@@ -11,10 +11,21 @@ final class ChunkPool {
 
     private final ArrayDeque<ByteBuffer> free = new ArrayDeque<>();
     private final int most;
+    private final int size;
     private int made;
 
     ChunkPool(int bytes) {
-        most = Math.max(2, bytes / CHUNK);
+        this(Math.max(2, bytes / CHUNK), CHUNK);
+    }
+
+    private ChunkPool(int most, int size) {
+        this.most = most;
+        this.size = size;
+    }
+
+    /** A pool of one short chunk, for a stream that ends within it. */
+    static ChunkPool single(int bytes) {
+        return new ChunkPool(1, bytes);
     }
 
     /** A chunk, or null if all are in use. */
@@ -22,7 +33,7 @@ final class ChunkPool {
         ByteBuffer chunk = free.poll();
         if (chunk == null && made < most) {
             made++;
-            chunk = ByteBuffer.allocateDirect(CHUNK);
+            chunk = size == CHUNK ? ByteBuffer.allocateDirect(size) : ByteBuffer.allocate(size);
         }
         return chunk;
     }
@@ -31,9 +42,17 @@ final class ChunkPool {
         free.push(chunk.clear());
     }
 
-    /** Bytes that are not in use. */
-    int available() {
-        return (most - made + free.size()) * CHUNK;
+    /** Whether all chunks are in use. */
+    boolean exhausted() {
+        return used() == most;
+    }
+
+    /**
+     * Whether streams must stop buffering for receivers that do not read. The rest of the pool is
+     * for the windows that are already advertised, and for data in flight.
+     */
+    boolean scarce() {
+        return used() >= most / 3;
     }
 
     /** Chunks in use. */

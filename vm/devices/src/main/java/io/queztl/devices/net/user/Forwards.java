@@ -265,7 +265,7 @@ final class Forwards {
 
     private void accept(ServerSocketChannel server, SelectionKey key, int guestPort) {
         while (true) {
-            if (!tcp.hasRoom()) {
+            if (!tcp.hasRoom(true)) {
                 hold(key, 0);
                 return;
             }
@@ -300,7 +300,7 @@ final class Forwards {
 
     /** Takes in those who waited, if there is room; returns when to try again. */
     long resume(long now) {
-        if (held.isEmpty() || !tcp.hasRoom()) {
+        if (held.isEmpty() || !tcp.hasRoom(true)) {
             return HostLoop.NEVER;
         }
         if (now < heldUntil) {

@@ -1,19 +1,33 @@
 package io.queztl.devices.net.user;
 
 import java.io.IOException;
+import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
 import java.nio.channels.GatheringByteChannel;
+import java.nio.channels.SocketChannel;
 
 /**
  * The half of a TCP connection that carries the guest's bytes to the host: the receiver of RFC 9293
  * section 3.4. In-order data goes straight into the host's socket. Data that the socket does not
  * accept, or that arrives early, is buffered, and the window advertises the remaining space.
+ *
+ * <p>While memory is {@linkplain ChunkPool#scarce scarce}, the window opens only by what the socket
+ * has room for ({@link #writable}). So a stream needs no memory to make progress, and one whose
+ * peer stalls takes none.
  */
 final class GuestStream {
     private static final int MAX_PIECES = 8;
     private static final int PLAIN_WINDOW = 65_535;
     private static final int WORTH_TELLING = 32 << 10;
 
+    private static final int FIRST_WINDOW = 64 << 10;
+    private static final int LEAST_CREDIT = 4 << 10;
+
+    /** More than the send buffer of a socket of Linux, which grows to 4 MiB by default. */
+    private static final int LAST_BYTES = 16 << 20;
+
+    private final ChunkPool pool;
+    private final int capacity;
     private final StreamBuffer buffer;
     private final int[] pieceStart = new int[MAX_PIECES];
     private final int[] pieceEnd = new int[MAX_PIECES];
@@ -24,8 +38,21 @@ final class GuestStream {
     private boolean finKnown;
     private int fin;
     private boolean ended;
+    private long taken;
+
+    /** The bytes that the host's socket is known to have room for; and how many they were. */
+    private int credit;
+
+    private int fullCredit = FIRST_WINDOW;
+
+    /** Bytes within the window have found no memory. The guest sends them again. */
+    private boolean overflowed;
+
+    private boolean emptying;
 
     GuestStream(ChunkPool pool, int capacity) {
+        this.pool = pool;
+        this.capacity = capacity;
         buffer = new StreamBuffer(pool, capacity);
     }
 
@@ -51,10 +78,68 @@ final class GuestStream {
         return buffer.size();
     }
 
+    /** Whether the guest has had any data acknowledged. */
+    boolean used() {
+        return taken > 0;
+    }
+
+    /** Takes all that the guest's socket still holds, since the guest is about to end. */
+    void takeRest() {
+        emptying = true;
+        buffer.widen(LAST_BYTES);
+    }
+
+    /** Whether the guest's socket has kept some of what {@link #takeRest} was to take. */
+    boolean truncated() {
+        return emptying && !ended;
+    }
+
+    /** Whether {@link #writable} is to be called when the host's socket is. */
+    boolean wantsWritable() {
+        return buffer.size() > 0
+                || overflowed
+                || !ended && pool.scarce() && Math.max(credit, edge - next) < fullCredit / 2;
+    }
+
+    /**
+     * Writes what waits to the host's socket, which is writable.
+     *
+     * @return true if the guest must learn that a window has opened again
+     */
+    boolean writable(SocketChannel host) throws IOException {
+        boolean reopens = overflowed;
+        if (buffer.size() > 0) {
+            buffer.write(host);
+            return false;
+        }
+        // A third of a writable socket's buffer is free. Java reports half of the buffer's size.
+        int free = host.getOption(StandardSocketOptions.SO_SNDBUF) / 2;
+        fullCredit = Math.clamp(free, LEAST_CREDIT, capacity);
+        credit = fullCredit;
+        overflowed = false;
+        return reopens;
+    }
+
+    /** The bytes that the guest may send now. */
+    private int window() {
+        int wanted;
+        if (overflowed) {
+            return 0;
+        } else if (emptying && !pool.exhausted()) {
+            wanted = capacity;
+        } else if (pool.scarce()) {
+            wanted = credit;
+        } else {
+            // Most connections send little, and could together claim far more than there is.
+            wanted = (int) Math.min(FIRST_WINDOW + taken, capacity);
+        }
+        return Math.min(Math.max(wanted, edge - next), buffer.space());
+    }
+
     /** Returns the window field of the next segment; the advertised space is honoured. */
     int advertise(boolean syn) {
         int scale = syn ? 0 : shift;
-        int field = Math.min(buffer.space() >>> scale, PLAIN_WINDOW);
+        int field = Math.min(window() >>> scale, PLAIN_WINDOW);
         int newEdge = next + (field << scale);
         if (TcpHeader.before(edge, newEdge)) {
             edge = newEdge;
@@ -64,15 +149,16 @@ final class GuestStream {
 
     /** True if the window has opened enough to send the guest an update. */
     boolean updateDue() {
-        int space = Math.min(buffer.space(), PLAIN_WINDOW << shift);
-        return next + space - edge >= WORTH_TELLING;
+        int space = Math.min(window() >>> shift, PLAIN_WINDOW) << shift;
+        return !ended && next + space - edge >= Math.clamp(space / 2, 1, WORTH_TELLING);
     }
 
     /** True if some of a segment is in the window (RFC 9293 section 3.10.7.4, first check). */
     boolean acceptable(int sequence, int length) {
         int window = Math.max(edge - next, 0);
         if (length == 0) {
-            return sequence == next || inWindow(sequence, window);
+            // As in Linux, also at the edge: the guest may have filled the window.
+            return inWindow(sequence, window + 1);
         }
         return window > 0
                 && (inWindow(sequence, window) || inWindow(sequence + length - 1, window));
@@ -118,7 +204,7 @@ final class GuestStream {
         if (bytes > 0) {
             if (inOrder) {
                 take(host, data, at, bytes);
-            } else {
+            } else if (!pool.scarce()) {
                 keepEarly(distance, data, at, bytes);
             }
         }
@@ -145,6 +231,9 @@ final class GuestStream {
             buffer.extend(kept);
         }
         next += written + kept;
+        taken += written + kept;
+        credit = kept > 0 ? 0 : Math.max(credit - written, 0);
+        overflowed |= written + kept < bytes;
         if (pieces > 0) {
             joinPieces();
             buffer.write(host);
@@ -201,9 +290,9 @@ final class GuestStream {
         }
     }
 
-    /** Writes what waits to the host. */
-    void drain(GatheringByteChannel host) throws IOException {
-        buffer.write(host);
+    /** Gives up what waits for the host's socket to the caller, in place of {@link #close}. */
+    StreamBuffer rest() {
+        return buffer;
     }
 
     void close() {

@@ -5,6 +5,8 @@ import java.io.IOException;
 import java.nio.channels.SelectableChannel;
 import java.nio.channels.SelectionKey;
 import java.nio.channels.Selector;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
@@ -26,6 +28,9 @@ final class HostLoop {
         void ready(SelectionKey key);
     }
 
+    /** A handler whose socket the thread continues to serve after {@link #close}. */
+    interface Lingering extends Handler {}
+
     /** What is done with the lock held, whenever the thread wakes. */
     interface Work {
         /** Does what the time has come for, and sends what is to be sent. */
@@ -35,8 +40,9 @@ final class HostLoop {
     final ReentrantLock lock = new ReentrantLock();
     private final Work work;
     private final Selector selector;
-    private final long start = System.nanoTime();
+    private volatile long start = System.nanoTime();
     private final Thread thread;
+    private final CountDownLatch released = new CountDownLatch(1);
     private volatile boolean sleeping;
     private volatile boolean again;
     private volatile boolean closed;
@@ -56,6 +62,18 @@ final class HostLoop {
     /** Nanoseconds since the loop was made. */
     long now() {
         return System.nanoTime() - start;
+    }
+
+    /** Moves the clock forward, for tests. */
+    void skip(long nanos) {
+        lock.lock();
+        try {
+            start = start - nanos;
+            work.run(now());
+        } finally {
+            lock.unlock();
+        }
+        wake();
     }
 
     /** Has {@link Work} run at this time at the latest. */
@@ -122,15 +140,34 @@ final class HostLoop {
                 once();
             }
             closeChannels();
+            selector.selectNow(); // which closes the descriptors
+            released.countDown();
+            while (lingers()) {
+                once();
+            }
         } catch (IOException e) {
             Log.error(HostLoop.class, "the user-mode network has stopped; restart the VM.", e);
+        } finally {
+            released.countDown();
+        }
+    }
+
+    /** After {@link #close}, only lingering sockets have deadlines. */
+    private boolean lingers() {
+        lock.lock();
+        try {
+            return deadline != NEVER;
+        } finally {
+            lock.unlock();
         }
     }
 
     private void closeChannels() {
         for (SelectionKey key : selector.keys()) {
             try {
-                key.channel().close();
+                if (!(key.attachment() instanceof Lingering)) {
+                    key.channel().close();
+                }
             } catch (IOException e) {
                 // It is gone either way.
             }
@@ -140,7 +177,7 @@ final class HostLoop {
     private void once() throws IOException {
         long millis = work();
         sleeping = true;
-        if (again || closed || millis < 0) {
+        if (again || closed && millis == 0 || millis < 0) {
             again = false;
             selector.selectNow();
         } else {
@@ -201,7 +238,10 @@ final class HostLoop {
         }
     }
 
-    /** Ends the thread and waits for it, unless called on it. Without the lock. */
+    /**
+     * Closes all sockets but the {@link Lingering} ones, and waits for that unless called on the
+     * thread, which ends when no deadline is left. Without the lock.
+     */
     void close() {
         closed = true;
         if (thread.getState() == Thread.State.NEW) {
@@ -213,7 +253,7 @@ final class HostLoop {
             return;
         }
         try {
-            thread.join(JOIN_MILLIS);
+            boolean _ = released.await(JOIN_MILLIS, TimeUnit.MILLISECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

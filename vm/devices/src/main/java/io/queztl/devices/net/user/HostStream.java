@@ -8,10 +8,15 @@ import java.nio.channels.ScatteringByteChannel;
  * with retransmission (RFC 6298), congestion control (RFC 5681, RFC 6582) and zero-window probes.
  * The link to the guest loses nothing as long as the guest has buffers, so the first window is
  * larger than that of a sender to the world.
+ *
+ * <p>While memory is {@linkplain ChunkPool#scarce scarce}, it reads only what the guest's window
+ * takes. A stream that gets no memory from the pool uses a small buffer of its own, so it never
+ * waits for another.
  */
 final class HostStream {
     private static final int FIRST_WINDOW = 256 << 10;
     private static final int DUPLICATES = 3;
+    private static final int OWN_BYTES = 4 << 10;
 
     /** Timeouts in a row before the guest counts as gone: two minutes, if the first is a second. */
     private static final int MAX_TIMEOUTS = 31;
@@ -26,9 +31,11 @@ final class HostStream {
     }
 
     private final Segments segments;
-    private final StreamBuffer buffer;
+    private final ChunkPool pool;
+    private final StreamBuffer pooled;
     private final int capacity;
     private final RoundTrip roundTrip = new RoundTrip();
+    private StreamBuffer buffer;
     private int mss;
     private int unacknowledged;
     private int next;
@@ -50,12 +57,16 @@ final class HostStream {
     private long timedAt;
     private boolean ended;
     private boolean finished;
+    private boolean endIsReset;
+    private boolean reset;
     private long timer = HostLoop.NEVER;
 
     HostStream(Segments segments, ChunkPool pool, int capacity) {
         this.segments = segments;
         this.capacity = capacity;
-        buffer = new StreamBuffer(pool, capacity);
+        this.pool = pool;
+        pooled = new StreamBuffer(pool, capacity);
+        buffer = pooled;
     }
 
     /** Our SYN has this number and goes out now. */
@@ -123,20 +134,66 @@ final class HostStream {
         return nanos;
     }
 
-    /** True if there is room for more of the host's bytes. */
-    boolean hungry() {
-        return !ended && buffer.space() > 0;
+    /** Whether the host's socket has nothing more to read. */
+    boolean exhausted() {
+        return ended || reset;
     }
 
-    /** {@link StreamBuffer#read} and {@link StreamBuffer#readable}: true if there may be more. */
-    boolean read(ScatteringByteChannel host) throws IOException {
-        int most = buffer.readable();
-        int n = buffer.read(host);
-        if (n < 0) {
-            ended = true;
-            return false;
+    /** The host's peer has reset the connection, and the guest has all that came before. */
+    boolean resetDue() {
+        return reset && buffer.size() == 0;
+    }
+
+    /** A write has taken the socket's error, so its reads will end as if there were none. */
+    void expectReset() {
+        endIsReset = true;
+    }
+
+    /**
+     * Reads from the host's socket as much as there is room for.
+     *
+     * @return true if the socket may have more
+     */
+    boolean read(ScatteringByteChannel host) {
+        for (int most = room(); most > 0; most = room()) {
+            int n;
+            try {
+                n = buffer.read(host, most);
+            } catch (IOException e) {
+                endIsReset = true;
+                n = -1;
+            }
+            if (n < most) {
+                ended = n < 0 && !endIsReset;
+                reset = n < 0 && endIsReset;
+                dropOwnBuffer();
+                return false;
+            }
         }
-        return n == most;
+        return true;
+    }
+
+    /** Chooses the buffer for the next read, and returns how much that may take. */
+    private int room() {
+        if (exhausted() || buffer != pooled) {
+            return 0;
+        }
+        int size = buffer.size();
+        if (!pool.scarce()) {
+            return buffer.readable();
+        }
+        int room = pool.exhausted() ? 0 : (int) Math.min(buffer.readable(), window - size);
+        if (size == 0 && room < OWN_BYTES) {
+            buffer = new StreamBuffer(ChunkPool.single(OWN_BYTES), OWN_BYTES);
+            return OWN_BYTES;
+        }
+        return size == 0 || room >= mss ? room : 0;
+    }
+
+    private void dropOwnBuffer() {
+        if (buffer.size() == 0) {
+            buffer = pooled;
+        }
     }
 
     /**
@@ -175,6 +232,7 @@ final class HostStream {
     private void advance(int ack, int bytes, long now) {
         int data = Math.min(bytes, buffer.size());
         buffer.discard(data);
+        dropOwnBuffer();
         unacknowledged = ack;
         if (TcpHeader.before(next, ack)) {
             next = ack;
@@ -245,6 +303,7 @@ final class HostStream {
         threshold = halfFlight();
         congestionWindow = mss;
         next = unacknowledged;
+        probe = window < mss; // too small for an ordinary segment
         recovering = false;
         duplicates = 0;
         return true;
@@ -260,11 +319,11 @@ final class HostStream {
             return false;
         }
         retransmit = false;
-        if (probe && !resend(1)) {
+        if (probe && !resend(Math.clamp(window, 1, mss))) {
             return false;
         }
         probe = false;
-        while (true) {
+        while (!finished) {
             int flight = next - unacknowledged;
             int pending = buffer.size() - flight;
             if (pending < 0) {
@@ -316,7 +375,7 @@ final class HostStream {
     /** Sends again from the first byte that is not acknowledged. */
     private boolean resend(int most) {
         int n = Math.min(Math.min(most, buffer.size()), segments.segmentLimit());
-        boolean fin = ended && n == buffer.size();
+        boolean fin = ended && !finished && n == buffer.size();
         if (n == 0 && !fin) {
             return true;
         }

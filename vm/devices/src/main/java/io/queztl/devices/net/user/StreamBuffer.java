@@ -15,8 +15,8 @@ final class StreamBuffer {
     private static final int CHUNK = ChunkPool.CHUNK;
 
     private final ChunkPool pool;
-    private final int capacity;
-    private final @Nullable ByteBuffer[] chunks;
+    private int capacity;
+    private @Nullable ByteBuffer[] chunks;
     private final ByteBuffer[] one = new ByteBuffer[1];
     private final ByteBuffer[] two = new ByteBuffer[2];
     private long head;
@@ -30,6 +30,16 @@ final class StreamBuffer {
         this.pool = pool;
         this.capacity = capacity;
         chunks = new ByteBuffer[capacity / CHUNK + 2];
+    }
+
+    /** Raises the capacity. */
+    void widen(int wider) {
+        @Nullable ByteBuffer[] before = chunks;
+        capacity = Math.max(capacity, wider);
+        chunks = new ByteBuffer[capacity / CHUNK + 2];
+        for (long i = head / CHUNK; i < head / CHUNK + before.length; i++) {
+            chunks[(int) (i % chunks.length)] = before[(int) (i % before.length)];
+        }
     }
 
     int size() {
@@ -57,10 +67,10 @@ final class StreamBuffer {
     /**
      * Reads once from a channel, two chunks at most.
      *
+     * @param room the most bytes, up to {@link #readable}
      * @return bytes read, 0 if there are none or no memory, -1 at the end
      */
-    int read(ScatteringByteChannel channel) throws IOException {
-        int room = space();
+    int read(ScatteringByteChannel channel, int room) throws IOException {
         int offset = (int) (tail % CHUNK);
         ByteBuffer first = room == 0 ? null : chunk(tail);
         if (first == null) {

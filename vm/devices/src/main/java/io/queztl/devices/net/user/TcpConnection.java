@@ -1,5 +1,6 @@
 package io.queztl.devices.net.user;
 
+import io.queztl.linux.ForeignErrors;
 import java.io.IOException;
 import java.net.StandardSocketOptions;
 import java.nio.channels.SelectionKey;
@@ -8,14 +9,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One TCP connection of the guest, terminated here, and the host socket that continues it. Each
- * side's end of data is forwarded after all preceding data (half close); a reset of either side
- * resets the other.
+ * side's end of data (half close) or reset is forwarded after all preceding data. An idle
+ * connection stays, but both sides are probed, since either may have gone without a word.
  *
  * <pre>
  *   guest's SYN ──▶ CONNECTING ──host connected──▶ SYN_RECEIVED ──ACK──┐
  *   host's client ──▶ SYN_SENT ──guest's SYN-ACK────────────────────▶ OPEN
  *   OPEN ──both ends acknowledged──▶ CLOSED, and in {@link TimeWaits} if the host's came first
- *   any ──reset, timeout──▶ CLOSED
+ *   any ──reset, timeout──▶ CLOSED, and a {@link ClosingSocket} delivers the rest
  * </pre>
  *
  * <p>RFC 9293's states from ESTABLISHED to LAST-ACK are OPEN here, distinguished by which of the
@@ -44,10 +45,21 @@ final class TcpConnection implements HostLoop.Handler, HostStream.Segments {
     private static final int MAX_ASKS = 120;
     private static final long SECOND = 1_000_000_000L;
     private static final long CONNECT_NANOS = 75 * SECOND;
-    private static final long IDLE_NANOS = 2 * 3600 * SECOND + 240 * SECOND; // RFC 5382 REQ-5
-    private static final long HALF_CLOSED_NANOS = 1800 * SECOND;
+
+    /** After this silence it is probed. */
+    private static final long IDLE_NANOS = 2 * 3600 * SECOND;
+
+    /** The same after the guest's end of data: Linux forgets a closed socket after a minute. */
+    private static final long ENDED_NANOS = 61 * SECOND;
+
+    /** How long a guest that writes to a reset connection may leave the last bytes unread. */
+    private static final long LAST_READ_NANOS = 10 * SECOND;
 
     final Flow flow;
+
+    /** Whether it comes from a client of a forwarded port. */
+    final boolean inbound;
+
     private final TcpTable table;
     private final SocketChannel channel;
     private final GuestStream toHost;
@@ -61,7 +73,9 @@ final class TcpConnection implements HostLoop.Handler, HostStream.Segments {
     private boolean scaled;
     private boolean synDue;
     private boolean ackDue;
+    private boolean probeDue;
     private boolean readable;
+    private boolean unwritable;
     private boolean hostFirst;
     private boolean outputShut;
     private int syns;
@@ -76,6 +90,7 @@ final class TcpConnection implements HostLoop.Handler, HostStream.Segments {
         this.channel = channel;
         this.mac = mac;
         this.state = state;
+        inbound = state == State.SYN_SENT;
         toHost = new GuestStream(table.pool, table.limits.streamBytes());
         toGuest = new HostStream(this, table.pool, table.limits.streamBytes());
         guestSegment = defaultSegment();
@@ -113,7 +128,7 @@ final class TcpConnection implements HostLoop.Handler, HostStream.Segments {
         boolean wasHalfOpen = halfOpen();
         state = to;
         if (wasHalfOpen && !halfOpen()) {
-            table.opened();
+            table.opened(this);
         }
     }
 
@@ -275,12 +290,17 @@ final class TcpConnection implements HostLoop.Handler, HostStream.Segments {
             }
             open((int) window, sequence, now);
         }
+        int before = toGuest.unacknowledged();
         if (!toGuest.acknowledged(ack, window, sequence, bytes == 0 && !fin, now)) {
             acknowledge();
             return;
         }
-        idle(now);
-        payload(p, headerBytes, sequence, bytes, fin);
+        if (!unwritable) {
+            payload(p, headerBytes, sequence, bytes, fin);
+        }
+        if (!unwritable || toGuest.unacknowledged() != before) {
+            idle(now);
+        }
         table.output(this);
     }
 
@@ -292,7 +312,7 @@ final class TcpConnection implements HostLoop.Handler, HostStream.Segments {
         try {
             toHost.accept(channel, sequence, p.data, p.at + headerBytes, bytes, fin);
         } catch (IOException e) {
-            abort();
+            writeFailed(e);
             return;
         }
         ackDue = true;
@@ -305,8 +325,7 @@ final class TcpConnection implements HostLoop.Handler, HostStream.Segments {
     }
 
     private void idle(long now) {
-        boolean half = toHost.ended() || toGuest.ended();
-        timer = now + (half ? HALF_CLOSED_NANOS : IDLE_NANOS);
+        timer = now + (unwritable ? LAST_READ_NANOS : toHost.ended() ? ENDED_NANOS : IDLE_NANOS);
     }
 
     // ---- from the host
@@ -326,14 +345,13 @@ final class TcpConnection implements HostLoop.Handler, HostStream.Segments {
         if (ready.isReadable()) {
             readable = true;
         }
-        if (ready.isWritable()) {
+        if (ready.isWritable() && !unwritable) {
             try {
-                toHost.drain(channel);
+                ackDue |= toHost.writable(channel);
+                hostWrites();
             } catch (IOException e) {
-                abort();
-                return;
+                writeFailed(e);
             }
-            hostWrites();
         }
         interest(wanted());
         table.output(this);
@@ -346,19 +364,29 @@ final class TcpConnection implements HostLoop.Handler, HostStream.Segments {
             try {
                 channel.shutdownOutput();
             } catch (IOException e) {
-                abort();
-                return;
+                writeFailed(e);
             }
         }
         interest(wanted());
+    }
+
+    /** The host's peer is gone. The guest first receives what it has sent. */
+    private void writeFailed(IOException e) {
+        if (!ForeignErrors.isBrokenPipe(e)) {
+            toGuest.expectReset();
+        }
+        unwritable = true;
+        readable = true;
+        toHost.close();
+        idle(table.loop.now());
     }
 
     private int wanted() {
         if (state != State.OPEN) {
             return 0;
         }
-        return (readable || toGuest.ended() ? 0 : SelectionKey.OP_READ)
-                | (toHost.waiting() > 0 ? SelectionKey.OP_WRITE : 0);
+        return (readable || toGuest.exhausted() ? 0 : SelectionKey.OP_READ)
+                | (!unwritable && toHost.wantsWritable() ? SelectionKey.OP_WRITE : 0);
     }
 
     private void interest(int operations) {
@@ -368,22 +396,10 @@ final class TcpConnection implements HostLoop.Handler, HostStream.Segments {
         }
     }
 
-    private boolean pull() {
-        try {
-            while (readable && toGuest.hungry()) {
-                if (table.pool.available() == 0) {
-                    table.starved(this);
-                    break;
-                }
-                readable = toGuest.read(channel);
-            }
-        } catch (IOException e) {
-            abort();
-            return false;
-        }
+    private void pull() {
+        readable = readable && toGuest.read(channel);
         hostFirst |= toGuest.ended() && !toHost.ended();
         interest(wanted());
-        return true;
     }
 
     // ---- to the guest
@@ -403,12 +419,19 @@ final class TcpConnection implements HostLoop.Handler, HostStream.Segments {
             timer = now + (state == State.SYN_SENT ? ASK_NANOS : toGuest.synTimeout());
         }
         if (state == State.OPEN) {
-            if (!pull()) {
+            pull();
+            if (toGuest.resetDue() || unwritable && toGuest.finished()) {
+                abort();
                 return true;
             }
             if (!toGuest.send(now)) {
                 return false;
             }
+            // An old sequence number draws an acknowledgement, or a reset (RFC 9293 section 3.8.4).
+            if (probeDue && !emit(toGuest.unacknowledged() - 1, TcpHeader.ACK, null, 0, 0)) {
+                return false;
+            }
+            probeDue = false;
             ackDue |= toHost.updateDue();
         }
         if (ackDue && state == State.OPEN) {
@@ -426,7 +449,7 @@ final class TcpConnection implements HostLoop.Handler, HostStream.Segments {
 
     private boolean emitSyn() {
         boolean active = state == State.SYN_SENT;
-        if (active && mac == 0) {
+        if (active) {
             mac = table.guestMac(flow.guest());
             if (mac == 0) {
                 return true; // it has been asked for; the next attempt may know
@@ -452,7 +475,7 @@ final class TcpConnection implements HostLoop.Handler, HostStream.Segments {
         header.window = toHost.advertise(false);
         boolean sent =
                 table.writer.sendTcp(mac, flow, header, 0, data, distance, bytes, toGuest.mss());
-        if (sent) {
+        if (sent && !probeDue) {
             ackDue = false;
         }
         return sent;
@@ -491,9 +514,28 @@ final class TcpConnection implements HostLoop.Handler, HostStream.Segments {
                 }
             }
             case CONNECTING -> table.refused(this, mac);
-            case OPEN -> abort();
+            case OPEN -> {
+                if (unwritable) {
+                    abort();
+                } else {
+                    probe(now);
+                }
+            }
             case CLOSED -> {}
         }
+    }
+
+    /** No answer is no reason to end it: the guest may be paused. */
+    private void probe(long now) {
+        try {
+            // The guest's own probes end here, and do not find a peer that has vanished.
+            channel.setOption(StandardSocketOptions.SO_KEEPALIVE, true);
+        } catch (IOException e) {
+            // The next read or write finds it broken.
+        }
+        probeDue = true;
+        idle(now);
+        table.output(this);
     }
 
     // ---- endings
@@ -505,10 +547,22 @@ final class TcpConnection implements HostLoop.Handler, HostStream.Segments {
         close();
     }
 
-    /** The guest has reset it: so is the host's side. */
+    /** See {@link UserNetwork#takeRest}. */
+    void takeRest() {
+        if (state == State.OPEN && !toHost.ended() && !unwritable) {
+            toHost.takeRest();
+            acknowledge();
+        }
+    }
+
+    /** The guest is gone. The host's peer sees what it would if a program had been killed. */
+    void orphan() {
+        release(state == State.OPEN && !toHost.truncated());
+    }
+
+    /** The guest has reset it: so is the host's side, unless the guest's data was complete. */
     private void reset() {
-        lingerNot();
-        close();
+        release(toHost.ended());
     }
 
     /** Ends both sides with a reset. */
@@ -521,26 +575,32 @@ final class TcpConnection implements HostLoop.Handler, HostStream.Segments {
         reset();
     }
 
-    private void lingerNot() {
+    private void release(boolean orderly) {
+        if (state == State.OPEN && key != null && toHost.used() && !unwritable) {
+            table.closing.add(key, toHost.rest(), orderly);
+            forget();
+            return;
+        }
         try {
-            channel.setOption(StandardSocketOptions.SO_LINGER, 0);
+            channel.setOption(StandardSocketOptions.SO_LINGER, orderly ? -1 : 0);
         } catch (IOException | UnsupportedOperationException e) {
             // It is closed already: nothing is left to reset.
         }
-    }
-
-    private void release() {
-        table.loop.close(channel);
-        toHost.close();
-        toGuest.close();
+        close();
     }
 
     void close() {
         if (state != State.CLOSED) {
-            release();
-            become(State.CLOSED);
-            timer = HostLoop.NEVER;
-            table.closed(this);
+            table.loop.close(channel);
+            toHost.close();
+            forget();
         }
+    }
+
+    private void forget() {
+        toGuest.close();
+        become(State.CLOSED);
+        timer = HostLoop.NEVER;
+        table.closed(this);
     }
 }

@@ -1,6 +1,7 @@
 package io.queztl.devices.net.user;
 
 import io.queztl.devices.net.IpAddress;
+import io.queztl.linux.Log;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetSocketAddress;
@@ -25,9 +26,13 @@ final class TcpTable {
     private static final int EPHEMERAL = 49_152;
     private static final int PORT_ATTEMPTS = 32;
 
+    /** A look at the timers visits every connection, so more connections get a coarser clock. */
+    private static final long TICK_NANOS_EACH = 10_000;
+
     final HostLoop loop;
     final FrameWriter writer;
     final ChunkPool pool;
+    final ClosingSockets closing;
     final UserNetworkLimits limits;
     final int mtu;
 
@@ -36,7 +41,6 @@ final class TcpTable {
     private final GuestLookup lookup;
     private final Map<Flow, TcpConnection> connections = new HashMap<>();
     private final ArrayDeque<TcpConnection> output = new ArrayDeque<>();
-    private final ArrayDeque<TcpConnection> starved = new ArrayDeque<>();
 
     /** Connections of before a restore, of which the guest does not know yet that they are gone. */
     private final List<UserConnectionState> lost = new ArrayList<>();
@@ -45,7 +49,9 @@ final class TcpTable {
     private final long secret = random.nextLong();
     private final TimeWaits over;
     private final TcpHeader resetHeader = new TcpHeader();
-    private int halfOpen;
+    private int halfOpenInbound;
+    private int halfOpenOutbound;
+    private boolean warned;
     private @Nullable FlowObserver observer;
     private @Nullable Predicate<FlowKey> anchored;
 
@@ -79,6 +85,7 @@ final class TcpTable {
         this.limits = limits;
         this.mtu = mtu;
         pool = new ChunkPool(limits.bufferBytes());
+        closing = new ClosingSockets(loop);
         over = new TimeWaits(writer);
     }
 
@@ -86,9 +93,19 @@ final class TcpTable {
         return connections.size();
     }
 
-    /** True if there may be another connection. */
-    boolean hasRoom() {
-        return connections.size() < limits.connections() && halfOpen < limits.halfOpen();
+    /** True if there may be another connection: from a client of a forwarded port, or the guest. */
+    boolean hasRoom(boolean inbound) {
+        if (connections.size() + closing.size() < limits.connections()) {
+            return (inbound ? halfOpenInbound : halfOpenOutbound) < limits.halfOpen();
+        }
+        if (!warned) {
+            warned = true;
+            Log.warn(
+                    TcpTable.class,
+                    "the guest has reached its limit of %d TCP connections, and further ones wait; raise the hard limit of open files (ulimit -Hn) for Queztl."
+                            .formatted(limits.connections()));
+        }
+        return false;
     }
 
     /**
@@ -129,7 +146,7 @@ final class TcpTable {
     }
 
     private void connect(GuestPacket p, Flow flow, int headerBytes) {
-        if (!hasRoom()) {
+        if (!hasRoom(false)) {
             return; // the guest asks again, and there may be room then
         }
         InetSocketAddress target = targets.of(flow);
@@ -167,7 +184,7 @@ final class TcpTable {
 
     private void add(TcpConnection c) {
         connections.put(c.flow, c);
-        halfOpen++;
+        countHalfOpen(c, 1);
         if (observer != null) {
             observer.opened(new FlowKey(false, c.flow));
         }
@@ -306,8 +323,16 @@ final class TcpTable {
     }
 
     /** A half-open connection is no longer one. */
-    void opened() {
-        halfOpen--;
+    void opened(TcpConnection c) {
+        countHalfOpen(c, -1);
+    }
+
+    private void countHalfOpen(TcpConnection c, int change) {
+        if (c.inbound) {
+            halfOpenInbound += change;
+        } else {
+            halfOpenOutbound += change;
+        }
     }
 
     /** Schedules a connection to send at the next opportunity. */
@@ -318,19 +343,8 @@ final class TcpTable {
         }
     }
 
-    /** A connection could not read for want of memory. */
-    void starved(TcpConnection c) {
-        if (starved.size() <= connections.size()) {
-            starved.add(c);
-        }
-    }
-
     /** Has connections send, as long as the guest has room. */
     void flush(long now) {
-        if (!starved.isEmpty() && pool.available() > 0) {
-            starved.forEach(this::output);
-            starved.clear();
-        }
         while (!writer.blocked()) {
             TcpConnection c = output.poll();
             if (c == null) {
@@ -353,7 +367,11 @@ final class TcpTable {
             }
             next = Math.min(next, c.deadline());
         }
-        return next;
+        next =
+                Math.max(
+                        next,
+                        now + Math.min(connections.size() * TICK_NANOS_EACH, RoundTrip.LEAST));
+        return Math.min(next, closing.expire(now));
     }
 
     /** A connection has ended, the host's side first. */
@@ -368,13 +386,24 @@ final class TcpTable {
         }
     }
 
+    /** See {@link UserNetwork#takeRest}. */
+    void takeRest() {
+        connections.values().forEach(TcpConnection::takeRest);
+    }
+
+    /** The guest is gone for good; {@link #closing} delivers what it has sent. */
+    void orphan() {
+        List.copyOf(connections.values()).forEach(TcpConnection::orphan);
+        close();
+        closing.linger();
+    }
+
     /** Resets everything. */
     void close() {
         for (TcpConnection c : new ArrayList<>(connections.values())) {
             c.abort();
         }
         output.clear();
-        starved.clear();
         over.clear();
     }
 }

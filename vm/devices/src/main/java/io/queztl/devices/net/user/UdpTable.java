@@ -1,6 +1,7 @@
 package io.queztl.devices.net.user;
 
 import io.queztl.devices.net.IpAddress;
+import io.queztl.linux.InetSocket;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.PortUnreachableException;
@@ -22,8 +23,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * UDP between the guest and the outside. Each pair of endpoints has a connected host socket, so the
  * host's kernel admits only replies and reports closed ports. A flow ends when it is idle, or when
- * a new flow is needed and it has been idle longest. Empty datagrams are not forwarded, because
- * Java's connected sockets do not send them. Guarded by the stack's lock.
+ * a new flow is needed and it has been idle longest. Guarded by the stack's lock.
  */
 final class UdpTable {
     private static final long IDLE_NANOS = 120_000_000_000L; // RFC 4787 REQ-5
@@ -37,6 +37,7 @@ final class UdpTable {
         final DatagramChannel channel;
         final @Nullable InetSocketAddress client;
         @Nullable SelectionKey key;
+        @Nullable InetSocket socket;
         long mac;
         long lastUse;
 
@@ -128,16 +129,31 @@ final class UdpTable {
         p.data.limit(at + bytes).position(at);
         try {
             // A full socket buffer drops the datagram, as any router does.
-            int ignored =
-                    session.client == null
-                            ? session.channel.write(p.data)
-                            : session.channel.send(p.data, session.client);
+            if (session.client != null) {
+                int _ = session.channel.send(p.data, session.client);
+            } else if (bytes > 0) {
+                int _ = session.channel.write(p.data);
+            } else {
+                sendEmpty(session);
+            }
         } catch (PortUnreachableException e) {
             icmp.unreachable(session.mac, flow, Icmp.Reason.PORT);
         } catch (IOException e) {
             icmp.unreachable(session.mac, flow, Icmp.Reason.HOST);
         } finally {
             p.data.limit(limit).position(0);
+        }
+    }
+
+    private static void sendEmpty(Session session) throws IOException {
+        DatagramChannel channel = session.channel;
+        if (session.socket == null) {
+            InetSocket.Ends ends =
+                    new InetSocket.Ends(channel.getLocalAddress(), channel.getRemoteAddress());
+            session.socket = InetSocket.connectedUdp().get(ends);
+        }
+        if (session.socket != null) {
+            session.socket.sendEmpty();
         }
     }
 

@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Map;
@@ -214,6 +215,13 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
     }
 
     @Override
+    public void guestMacChanged(long before, long mac) {
+        if (neighbours.guestMac() == before) {
+            neighbours.guestMac(mac);
+        }
+    }
+
+    @Override
     public void send(ByteBuffer data) {
         if (closed || networks.send(data)) {
             return;
@@ -284,6 +292,8 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
     /** The loop's thread is awake. */
     private void work(long now) {
         if (closed) {
+            loop.clearDeadline();
+            loop.wakeAt(tcp.closing.expire(now));
             return;
         }
         if (now >= loop.deadline()) {
@@ -535,6 +545,20 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
         policy.hostPorts(ports);
     }
 
+    /**
+     * Opens the windows of all TCP connections, whatever their peers read. The guest's programs
+     * have ended, and what its sockets still hold would be lost with it.
+     */
+    public void takeRest() {
+        loop.lock.lock();
+        try {
+            tcp.takeRest();
+        } finally {
+            loop.lock.unlock();
+        }
+        loop.wake();
+    }
+
     /** Returns the operations for a live migration. */
     public StackMigration migration() {
         return new StackMigration(
@@ -552,6 +576,11 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
                         udp,
                         forwards,
                         networks));
+    }
+
+    /** Moves the clock forward and does what is then due, for tests. */
+    void skip(Duration time) {
+        loop.skip(time.toNanos());
     }
 
     /** What has happened and what there is. */
@@ -618,8 +647,9 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
         }
     }
 
+    /** What was acknowledged to the guest is still delivered: see {@link ClosingSockets}. */
     @Override
-    public void close() {
+    public synchronized void close() {
         if (closed) {
             return;
         }
@@ -629,9 +659,10 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
         loop.lock.lock();
         try {
             writer.receiver(null);
-            tcp.close();
+            tcp.orphan();
             udp.close();
             dns.close();
+            work(loop.now());
         } finally {
             loop.lock.unlock();
         }

@@ -59,7 +59,7 @@ final class ControlQueue {
             if (!device.hasFeature(F_CTRL_MAC_ADDR) || chain.readable() != MAC_BYTES) {
                 return false;
             }
-            device.filter(filter.withMac(readMac(chain)));
+            device.changeMac(readMac(chain));
             return true;
         }
         if (command != MAC_TABLE_SET || !device.hasFeature(F_CTRL_RX)) {

@@ -420,6 +420,12 @@ public final class VirtioNet extends VirtioDevice implements Snapshottable<Virti
         showMac(wanted.mac());
     }
 
+    void changeMac(long mac) {
+        long before = filter.mac();
+        filter(filter.withMac(mac));
+        backend.guestMacChanged(before, mac);
+    }
+
     /** Uses this many pairs of queues; false if there are not so many. */
     boolean activePairs(int count) {
         if (count < 1 || count > pairs) {

@@ -208,6 +208,44 @@ class UserTcpTest {
     }
 
     @Test
+    void guestThatEnds_leavesAllItsDataToAHostThatReadsLater() throws Exception {
+        byte[] data = bytes(12_000_000, 9);
+        try (ServerSocket server = new ServerSocket(0, 1, LOOPBACK);
+                TestGuest guest = TestGuest.of(hostAccess())) {
+            GuestTcp tcp = open(guest, server);
+            tcp.segment = 64_240;
+            tcp.write(data);
+            tcp.finish();
+            guest.network.takeRest();
+            tcp.pump(tcp::allAcknowledged);
+            guest.network.close();
+            try (Socket late = server.accept()) {
+                assertThat(late.getInputStream().readAllBytes()).isEqualTo(data);
+            }
+        }
+    }
+
+    @Test
+    void hostThatNeverReads_isResetAtLast() throws Exception {
+        try (ServerSocket server = new ServerSocket(0, 1, LOOPBACK);
+                TestGuest guest = TestGuest.of(hostAccess())) {
+            GuestTcp tcp = open(guest, server);
+            tcp.segment = 64_240;
+            tcp.write(new byte[12_000_000]);
+            guest.network.takeRest();
+            tcp.pump(tcp::allAcknowledged);
+            guest.network.close();
+            assertThat(ClosingSockets.awaitHandedOver(Duration.ZERO)).isFalse();
+            guest.network.skip(ClosingSockets.LIMIT);
+            assertThat(guest.network.statistics().bufferBytes()).isZero();
+            try (Socket late = server.accept()) {
+                assertThatThrownBy(() -> late.getInputStream().readAllBytes())
+                        .isInstanceOf(SocketException.class);
+            }
+        }
+    }
+
+    @Test
     void guestThatDoesNotRead_isProbedAndGoesOn() throws Exception {
         byte[] data = bytes(3_000_000, 6);
         try (ServerSocket server = server(s -> s.getOutputStream().write(data));
