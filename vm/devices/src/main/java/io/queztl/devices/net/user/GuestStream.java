@@ -89,9 +89,11 @@ final class GuestStream {
         buffer.widen(LAST_BYTES);
     }
 
-    /** Whether the guest's socket has kept some of what {@link #takeRest} was to take. */
-    boolean truncated() {
-        return emptying && !ended;
+    /**
+     * Whether the window, or a lack of time after {@link #takeRest}, may keep data in the guest.
+     */
+    boolean holdsBack() {
+        return emptying || overflowed || edge - next < LEAST_CREDIT / 2;
     }
 
     /** Whether {@link #writable} is to be called when the host's socket is. */

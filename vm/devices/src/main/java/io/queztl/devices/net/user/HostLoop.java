@@ -8,6 +8,7 @@ import java.nio.channels.Selector;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongUnaryOperator;
 
 /**
  * The thread that waits for the host's sockets and for time, and the lock of everything it serves.
@@ -38,7 +39,6 @@ final class HostLoop {
     }
 
     final ReentrantLock lock = new ReentrantLock();
-    private final Work work;
     private final Selector selector;
     private volatile long start = System.nanoTime();
     private final Thread thread;
@@ -47,6 +47,7 @@ final class HostLoop {
     private volatile boolean again;
     private volatile boolean closed;
     private long deadline = NEVER; // guarded by lock
+    private Work work; // guarded by lock
     private long faults;
 
     HostLoop(Work work) throws IOException {
@@ -240,9 +241,19 @@ final class HostLoop {
 
     /**
      * Closes all sockets but the {@link Lingering} ones, and waits for that unless called on the
-     * thread, which ends when no deadline is left. Without the lock.
+     * thread. Without the lock.
+     *
+     * @param lingering replaces the {@link Work}, and returns when to call it again; the thread
+     *     ends when that is {@link #NEVER}
      */
-    void close() {
+    void close(LongUnaryOperator lingering) {
+        lock.lock();
+        try {
+            work = now -> deadline = lingering.applyAsLong(now);
+            work.run(now());
+        } finally {
+            lock.unlock();
+        }
         closed = true;
         if (thread.getState() == Thread.State.NEW) {
             abandon();

@@ -202,7 +202,7 @@ public final class PortGateway implements AutoCloseable {
         }
     }
 
-    /** Resets the connections and closes the ports. */
+    /** Closes the ports, and resets each connection after the data that it has acknowledged. */
     @Override
     public void close() {
         loop.lock.lock();
@@ -213,6 +213,6 @@ public final class PortGateway implements AutoCloseable {
         } finally {
             loop.lock.unlock();
         }
-        loop.close();
+        loop.close(tcp.closing::expire);
     }
 }

@@ -55,6 +55,9 @@ final class TcpConnection implements HostLoop.Handler, HostStream.Segments {
     /** How long a guest that writes to a reset connection may leave the last bytes unread. */
     private static final long LAST_READ_NANOS = 10 * SECOND;
 
+    /** A guest that has sent nothing into an open window for this long has nothing to send. */
+    private static final long QUIET_NANOS = SECOND / 4;
+
     final Flow flow;
 
     /** Whether it comes from a client of a forwarded port. */
@@ -79,6 +82,7 @@ final class TcpConnection implements HostLoop.Handler, HostStream.Segments {
     private boolean hostFirst;
     private boolean outputShut;
     private int syns;
+    private long busyAt = -QUIET_NANOS;
     private long timer = HostLoop.NEVER;
 
     /** True while it waits to send. */
@@ -296,6 +300,7 @@ final class TcpConnection implements HostLoop.Handler, HostStream.Segments {
             return;
         }
         if (!unwritable) {
+            busyAt = bytes > 0 ? now : busyAt;
             payload(p, headerBytes, sequence, bytes, fin);
         }
         if (!unwritable || toGuest.unacknowledged() != before) {
@@ -432,7 +437,10 @@ final class TcpConnection implements HostLoop.Handler, HostStream.Segments {
                 return false;
             }
             probeDue = false;
-            ackDue |= toHost.updateDue();
+            if (toHost.updateDue()) {
+                ackDue = true;
+                busyAt = toHost.holdsBack() ? now : busyAt;
+            }
         }
         if (ackDue && state == State.OPEN) {
             if (!emit(toGuest.next(), TcpHeader.ACK, null, 0, 0)) {
@@ -555,9 +563,13 @@ final class TcpConnection implements HostLoop.Handler, HostStream.Segments {
         }
     }
 
-    /** The guest is gone. The host's peer sees what it would if a program had been killed. */
+    /**
+     * The guest is gone. The host's peer sees the end of the data, as if a program had been killed,
+     * unless the guest's socket may have held more.
+     */
     void orphan() {
-        release(state == State.OPEN && !toHost.truncated());
+        boolean quiet = table.loop.now() - busyAt >= QUIET_NANOS;
+        release(state == State.OPEN && (toHost.ended() || quiet && !toHost.holdsBack()));
     }
 
     /** The guest has reset it: so is the host's side, unless the guest's data was complete. */

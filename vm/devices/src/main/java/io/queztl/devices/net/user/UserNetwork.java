@@ -292,8 +292,6 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
     /** The loop's thread is awake. */
     private void work(long now) {
         if (closed) {
-            loop.clearDeadline();
-            loop.wakeAt(tcp.closing.expire(now));
             return;
         }
         if (now >= loop.deadline()) {
@@ -662,11 +660,10 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
             tcp.orphan();
             udp.close();
             dns.close();
-            work(loop.now());
         } finally {
             loop.lock.unlock();
         }
-        loop.close();
+        loop.close(tcp.closing::expire);
         executor.shutdownNow();
     }
 }

@@ -94,6 +94,10 @@ final class GuestTcp {
         return unacknowledged == base + data.length + (finWanted ? 1 : 0);
     }
 
+    boolean windowClosed() {
+        return peerWindow == 0;
+    }
+
     void abort() {
         segment(next, RST | ACK, 0, 0);
     }

@@ -335,7 +335,7 @@ class RandomStreamsTest {
                     ByteBuffer got;
                     if (outwards) {
                         guest.udp(TestGuest.ADDRESS, port, TestGuest.GATEWAY, peerPort, data);
-                        SocketAddress[] from = new SocketAddress[1];
+                        @Nullable SocketAddress[] from = new SocketAddress[1];
                         await(what, () -> (from[0] = receive(peer)) != null);
                         to = Objects.requireNonNull(from[0]);
                         got = scratch.flip();
@@ -368,6 +368,8 @@ class RandomStreamsTest {
                 for (int i = random.nextInt(20); i > 0; i--) {
                     pump();
                 }
+            } else if (random.nextBoolean()) {
+                idle();
             }
             streams.forEach(stream -> stream.cut = true);
             guest.close();

@@ -225,6 +225,29 @@ class UserTcpTest {
         }
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void guestThatIsCutOff_endsAQuietConnection_andResetsOneWithMoreToSend(boolean more)
+            throws Exception {
+        try (ServerSocket server = new ServerSocket(0, 1, LOOPBACK);
+                TestGuest guest = TestGuest.of(hostAccess())) {
+            GuestTcp tcp = open(guest, server);
+            tcp.segment = 64_240;
+            tcp.write(new byte[more ? 40_000_000 : 500_000]);
+            tcp.pump(more ? tcp::windowClosed : tcp::allAcknowledged);
+            guest.network.skip(Duration.ofSeconds(more ? 0 : 1));
+            guest.network.close();
+            try (Socket late = server.accept()) {
+                InputStream in = late.getInputStream();
+                if (more) {
+                    assertThatThrownBy(in::readAllBytes).isInstanceOf(SocketException.class);
+                } else {
+                    assertThat(in.readAllBytes()).hasSize(500_000);
+                }
+            }
+        }
+    }
+
     @Test
     void hostThatNeverReads_isResetAtLast() throws Exception {
         try (ServerSocket server = new ServerSocket(0, 1, LOOPBACK);
