@@ -8,6 +8,7 @@ import io.queztl.api.migration.TargetCheck;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
+import io.queztl.devices.net.user.ClosingSockets;
 import io.queztl.linux.Log;
 import io.queztl.linux.Terminal;
 import io.queztl.runner.anchor.AnchorProcess;
@@ -67,6 +68,7 @@ public final class DetachedRun {
             if (reporter.anchor() instanceof AnchorProcess anchor) {
                 anchor.await();
             }
+            ClosingSockets.awaitDelivered();
             return status;
         } catch (IOException | InterruptedException | RuntimeException e) {
             CommandException failure = Failures.classify(e);

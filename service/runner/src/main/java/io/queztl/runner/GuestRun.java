@@ -13,6 +13,7 @@ import io.queztl.base.files.MemoryPromise;
 import io.queztl.base.process.OpenJars;
 import io.queztl.base.process.Privileges;
 import io.queztl.base.process.ShutdownHook;
+import io.queztl.devices.net.user.UserNetwork;
 import io.queztl.devices.virtio.fs.VirtioFs;
 import io.queztl.linux.Log;
 import io.queztl.linux.Reasons;
@@ -300,6 +301,7 @@ final class GuestRun {
             built.status().whenEnded(() -> skipShutdown(lock));
         }
         streams.start(spec.guest().commanded(), built.status());
+        built.status().whenSending(() -> vm.networks().interfaces().forEach(UserNetwork::takeRest));
         GuestEndpoints endpoints = new GuestEndpoints(vm, built.status());
         endpoints.serve(spec, incoming == null && spec.guest() instanceof Guest.Saved);
         if (socket.name() instanceof String name) {
@@ -361,6 +363,7 @@ final class GuestRun {
             screen.close();
         }
         socket.unlink();
+        LastData.awaitAtSignal(vm);
     }
 
     private void restore() {

@@ -157,7 +157,11 @@ public final class VmRunner {
      */
     public int run(ToIntFunction<Ending> exitStatus) throws IOException, InterruptedException {
         if (lock == null || incoming != null) {
-            return run(requested, exitStatus);
+            int status = run(requested, exitStatus);
+            if (!listener.isDetached()) {
+                LastData.awaitInForeground(streams.err());
+            }
+            return status;
         }
         try {
             return run(SnapshotSource.specFor(lock, requested, home), exitStatus);

@@ -35,6 +35,7 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
     private final Event ended = new Event("status=");
     private final Event started = new Event("started");
     private final Event waiting = new Event("waits");
+    private final Event sending = new Event("sending");
     private final Queue<CompletableFuture<Boolean>> configuring = new ArrayDeque<>();
     private @Nullable String failure;
     private OptionalInt status = OptionalInt.empty();
@@ -89,6 +90,7 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
         asked &= answer == null;
         Runnable third = prepared.due();
         Runnable fourth = started.due();
+        Runnable unsent = sending.due();
         Runnable kill = newKill ? onKill : () -> {};
         outOfMemory |= newKill;
         newKill = false;
@@ -100,6 +102,7 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
             question.run();
             third.run();
             fourth.run();
+            unsent.run();
             kill.run();
             last.run();
         };
@@ -117,6 +120,7 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
         listening.seen |= text.contains(listening.text);
         prepared.seen |= text.contains(prepared.text);
         waiting.seen |= text.strip().equals(waiting.text);
+        sending.seen |= text.strip().equals(sending.text);
         asked |= text.strip().equals("asks");
         if (text.startsWith("configured")
                 && configuring.poll() instanceof CompletableFuture<Boolean> next) {
@@ -187,6 +191,11 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
      */
     public void whenStarted(Runnable action) {
         when(started, action);
+    }
+
+    /** Runs {@code action} once the command has ended while its TCP sockets still hold data. */
+    public void whenSending(Runnable action) {
+        when(sending, action);
     }
 
     /** Why the command could not start: {@code STATUS REASON}, one character per byte; or null. */
