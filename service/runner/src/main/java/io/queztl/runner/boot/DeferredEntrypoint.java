@@ -8,6 +8,7 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.ShellText;
+import io.queztl.devices.net.MacAddress;
 import io.queztl.devices.net.Subnet;
 import io.queztl.guests.oci.Account;
 import io.queztl.guests.oci.ContainerStart;
@@ -127,8 +128,10 @@ public final class DeferredEntrypoint {
      * Returns the program for the agent to run.
      *
      * @param shares the lines of a {@code ShareScript} for what the guest has yet to mount
+     * @param mac for the interface, which has that of the cached guest; null without one
      */
-    public GuestProgram program(Home home, String shares) throws IOException {
+    public GuestProgram program(Home home, String shares, @Nullable MacAddress mac)
+            throws IOException {
         ImageStore.Image pulled = ImageGuest.stored(home, image);
         Account account = account(home, pulled);
         ImageConfig config = image.changes().applyTo(pulled.config());
@@ -143,6 +146,9 @@ public final class DeferredEntrypoint {
         boolean reads = carried != null || terminal == null && spec.interactive();
         String setup = setup(home, config, shares);
         String settings = image.surroundings().commandSettings(CgroupLimits.of(spec), detached);
+        if (mac != null) {
+            settings += "e" + mac.value() + ",";
+        }
         if (address != null) {
             settings +=
                     "a"

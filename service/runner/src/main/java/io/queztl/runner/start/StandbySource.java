@@ -3,7 +3,9 @@ package io.queztl.runner.start;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.PublishedPorts;
 import io.queztl.api.spec.VmSpec;
+import io.queztl.devices.net.MacAddress;
 import io.queztl.devices.net.user.PortForward;
+import io.queztl.devices.virtio.net.VirtioNet;
 import io.queztl.runner.agent.GuestProgram;
 import io.queztl.runner.boot.DeferredEntrypoint;
 import io.queztl.runner.boot.ImageGuest;
@@ -54,9 +56,11 @@ public final class StandbySource implements VmSource {
         try {
             Integer address = generic.vm().networks().join(context.networks(), spec.networks());
             VmConfig config = connect(generic, context, image);
+            List<VirtioNet> cards = generic.vm().devices(VirtioNet.class);
+            MacAddress mac = cards.isEmpty() ? null : cards.getFirst().mac();
             GuestProgram command =
                     new DeferredEntrypoint(image, spec, context.stdio(), address)
-                            .program(context.home(), shares);
+                            .program(context.home(), shares, mac);
             return generic.awaiting(config, new GuestHandoff(null, command, saveTo));
         } catch (IOException | RuntimeException e) {
             generic.vm().close();
