@@ -1,4 +1,4 @@
-/* Gives a cached guest its address in the default network; DHCP would take a tenth of a second. */
+/* Gives a cached guest its MAC address, and its address in the default network; DHCP would take a tenth of a second. */
 #include "agent.h"
 #include <linux/rtnetlink.h>
 #include <linux/sockios.h>
@@ -6,6 +6,7 @@
 #define AF_INET 2
 #define AF_NETLINK 16
 #define SOCK_DGRAM 2
+#define ARPHRD_ETHER 1
 #define EMBEDDED_DNS 0x7f00000b
 
 static void set_field(int socket, unsigned long request, uint32_t value)
@@ -36,8 +37,24 @@ static void add_route(int socket, uint32_t to, int bits, uint32_t gateway, int t
     SYS(write, socket, &request, sizeof request);
 }
 
+static void set_mac(const char *settings)
+{
+    const char *at = next_setting(&settings, 'e');
+    if (!at) return;
+    struct __attribute__((packed)) {
+        char name[16];
+        uint16_t type;
+        uint64_t address;
+        char rest[14];
+    } interface = {"eth0", ARPHRD_ETHER, __builtin_bswap64(read_number(&at) << 16), {0}};
+    int socket = SYS(socket, AF_INET, SOCK_DGRAM | O_CLOEXEC, 0);
+    SYS(ioctl, socket, SIOCSIFHWADDR, &interface);
+    SYS(close, socket);
+}
+
 void set_address(const char *settings)
 {
+    set_mac(settings);
     const char *at = next_setting(&settings, 'a');
     if (!at) return;
     uint32_t address = read_number(&at), bits = read_number(&at), gateway = read_number(&at);

@@ -11,6 +11,7 @@
 #define MNT_DETACH 2
 #define JOIN_MILLIS 60000
 #define LINGER_MILLIS 250
+#define MOST_LINGER_MILLIS 5000
 
 void write_file(const char *path, const char *text, size_t bytes)
 {
@@ -70,15 +71,25 @@ static int end_status(int command, const siginfo_t *end)
                number == SIGHUP ? LINUX_REBOOT_CMD_RESTART : LINUX_REBOOT_CMD_POWER_OFF);
 }
 
-/* The VM may end with this process, and closed TCP sockets may have data left to send. */
-static void await_connections(void)
+static int has_closed_sockets(void)
 {
     char text[256];
-    for (int i = 0; i < LINGER_MILLIS && read_file("/proc/net/sockstat", text, sizeof text) > 0; i += 5) {
-        const char *at = text;
-        while (*at && !starts(at, "orphan ")) at++;
-        if (!*at || starts(at, "orphan 0")) return;
+    if (read_file("/proc/net/sockstat", text, sizeof text) <= 0) return 0;
+    const char *at = text;
+    while (*at && !starts(at, "orphan ")) at++;
+    return *at && !starts(at, "orphan 0");
+}
+
+/* The VM may end with this process, and closed TCP sockets may have data left to send. The host
+   takes it when it is told. Another VM takes it as its program reads, so this waits while packets flow. */
+static void await_connections(void)
+{
+    static char counters[2][4096];
+    for (int i = 0, quiet = 0; i < MOST_LINGER_MILLIS && quiet < LINGER_MILLIS && has_closed_sockets(); i += 5) {
+        if (i == 5) write_file("/dev/ttyS1", "sending\n", 8);
         SYS(poll, 0, 0, 5);
+        read_file("/proc/net/dev", counters[i & 1], sizeof counters[0]);
+        quiet = same(counters[0], counters[1]) ? quiet + 5 : 0;
     }
 }
 
