@@ -10,8 +10,10 @@ import io.queztl.store.network.NetworkFolders;
 import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.VmStore;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.net.Socket;
 import java.net.StandardProtocolFamily;
 import java.net.URI;
 import java.net.UnixDomainSocketAddress;
@@ -21,6 +23,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
 /** Web servers in the default network and in one with IPv6, and their clients. */
@@ -85,7 +90,40 @@ class DefaultNetworkTest extends DockerFixture {
             assertThat(reached.out()).isEqualTo("hello\n");
             assertThat(reached.err()).contains("can't connect");
         }
+        String mac = "cat /sys/class/net/eth0/address";
+        assertThat(
+                        List.of(
+                                done("exec", "web", "sh", "-c", mac),
+                                sendAndExit(mac),
+                                sendAndExit(mac)))
+                .doesNotHaveDuplicates();
         done("rm", "-f", "web");
+    }
+
+    /** Runs a script, and then sends more than the host buffers to a server that reads late. */
+    private String sendAndExit(String script) throws Exception {
+        int bytes = 5_000_000;
+        try (ServerSocket server = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            // With smaller buffers than usual, the program cannot exit before the server reads.
+            CompletableFuture<Boolean> exited =
+                    new CompletableFuture<Boolean>().completeOnTimeout(false, 30, TimeUnit.SECONDS);
+            FutureTask<Long> received =
+                    new FutureTask<>(() -> {
+                        try (Socket client = server.accept()) {
+                            boolean _ = exited.get();
+                            return client.getInputStream()
+                                    .transferTo(OutputStream.nullOutputStream());
+                        }
+                    });
+            Thread.ofVirtual().start(received);
+            String send =
+                    "%s; exec busybox nc h %d -e busybox head -c %d /dev/zero"
+                            .formatted(script, server.getLocalPort(), bytes);
+            String out = done("run", "--rm", "--add-host=h:host-gateway", image, "sh", "-c", send);
+            exited.complete(true);
+            assertThat(received.get()).isEqualTo(bytes);
+            return out;
+        }
     }
 
     @Test
@@ -155,10 +193,12 @@ class DefaultNetworkTest extends DockerFixture {
         done("run", "--rm", image, "sh", "-c", ":");
         List<ServerSocketChannel> members = new ArrayList<>();
         try {
-            for (int i = 0; i < 70; i++) {
+            for (int i = 2; i < 255; i++) {
+                Path socket = ports.resolve("10.87.0." + i + ".port");
+                Files.deleteIfExists(socket);
                 members.add(
                         ServerSocketChannel.open(StandardProtocolFamily.UNIX)
-                                .bind(UnixDomainSocketAddress.of(ports.resolve(i + ".port"))));
+                                .bind(UnixDomainSocketAddress.of(socket)));
             }
             assertThat(done("run", "--name", "late", image, "sh", "-c", "echo up"))
                     .isEqualTo("up\n");
