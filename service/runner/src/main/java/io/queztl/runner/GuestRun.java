@@ -13,7 +13,6 @@ import io.queztl.base.files.MemoryPromise;
 import io.queztl.base.process.OpenJars;
 import io.queztl.base.process.Privileges;
 import io.queztl.base.process.ShutdownHook;
-import io.queztl.devices.net.user.UserNetwork;
 import io.queztl.devices.virtio.fs.VirtioFs;
 import io.queztl.linux.Log;
 import io.queztl.linux.Reasons;
@@ -296,12 +295,12 @@ final class GuestRun {
 
     /** Connects the streams and the control socket. */
     private void attach(@Nullable HealthProbes probes) throws IOException {
+        LastData.collect(vm, built.status());
         if (context.lock() instanceof VmLock lock) {
             built.status().onOutOfMemory(lock::outOfMemory);
             built.status().whenEnded(() -> skipShutdown(lock));
         }
         streams.start(spec.guest().commanded(), built.status());
-        built.status().whenSending(() -> vm.networks().interfaces().forEach(UserNetwork::takeRest));
         GuestEndpoints endpoints = new GuestEndpoints(vm, built.status());
         endpoints.serve(spec, incoming == null && spec.guest() instanceof Guest.Saved);
         if (socket.name() instanceof String name) {

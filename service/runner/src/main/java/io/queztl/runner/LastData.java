@@ -2,6 +2,7 @@ package io.queztl.runner;
 
 import io.queztl.devices.net.user.ClosingSockets;
 import io.queztl.devices.net.user.UserNetwork;
+import io.queztl.runner.console.StatusPort;
 import io.queztl.vmm.builder.VirtualMachine;
 import java.io.PrintStream;
 import java.time.Duration;
@@ -12,6 +13,11 @@ final class LastData {
     private static final Duration AT_SIGNAL = Duration.ofSeconds(10);
 
     private LastData() {}
+
+    /** Takes what the guest's sockets still hold when its command has ended. */
+    static void collect(VirtualMachine vm, StatusPort status) {
+        status.whenSending(() -> vm.networks().interfaces().forEach(UserNetwork::takeRest));
+    }
 
     /** The user waits for this process, so the host's kernel does all that it can. */
     static void awaitInForeground(PrintStream err) throws InterruptedException {
