@@ -321,6 +321,7 @@ final class GuestRun {
 
     /** Connects the streams and the control socket. */
     private void attach(@Nullable HealthProbes probes) throws IOException {
+        LastData.collect(vm, built.status());
         if (context.lock() instanceof VmLock lock) {
             built.status().onOutOfMemory(lock::outOfMemory);
             built.status().whenEnded(() -> skipShutdown(lock));
@@ -396,6 +397,7 @@ final class GuestRun {
             screen.close();
         }
         socket.unlink();
+        LastData.awaitAtSignal(vm);
     }
 
     private void restore() {
