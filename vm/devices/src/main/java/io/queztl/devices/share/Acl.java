@@ -80,6 +80,19 @@ final class Acl {
         return new Acl(changed);
     }
 
+    /** The list with another ID in the entries of one user and of one group. */
+    Acl renumbered(int user, int newUser, int group, int newGroup) {
+        ByteBuffer b = ByteBuffer.wrap(bytes.clone()).order(ByteOrder.LITTLE_ENDIAN);
+        for (int at = HEADER; at < bytes.length; at += ENTRY) {
+            if (b.getShort(at) == USER && b.getInt(at + ID) == user) {
+                b.putInt(at + ID, newUser);
+            } else if (b.getShort(at) == GROUP && b.getInt(at + ID) == group) {
+                b.putInt(at + ID, newGroup);
+            }
+        }
+        return new Acl(b.array());
+    }
+
     private static int owner() {
         return HEADER + PERMISSIONS;
     }

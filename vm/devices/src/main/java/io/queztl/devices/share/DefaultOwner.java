@@ -64,7 +64,7 @@ public record DefaultOwner(int user, int group, boolean provisional) {
     private static boolean isEmpty(Entry root) {
         try (OpenFile folder = root.open(0)) {
             return DirectoryEntry.parse(folder.entries(0, 1024)).stream()
-                    .allMatch(entry -> entry.name().equals(".") || entry.name().equals(".."));
+                    .allMatch(DirectoryEntry::isDot);
         }
     }
 }

@@ -18,6 +18,11 @@ import java.util.List;
 public record DirectoryEntry(long inode, long next, int type, String name) {
     private static final int HEADER = 19;
 
+    /** Whether it is {@code .} or {@code ..}. */
+    boolean isDot() {
+        return name.equals(".") || name.equals("..");
+    }
+
     /**
      * Reads some.
      *

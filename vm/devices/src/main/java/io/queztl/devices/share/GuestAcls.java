@@ -8,9 +8,10 @@ import io.queztl.linux.HostFolder.Entry;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A guest's POSIX ACLs, which its own kernel enforces. They are {@link GuestAttributes} that the
- * host does not interpret. The entries that correspond to a mode are taken from the host's file
- * whenever a list is read, so it follows every {@code chmod}, also one by the host.
+ * A guest's POSIX ACLs, which its own kernel enforces. Where the host's file has a list, the guest
+ * sees and changes that one. Others are {@link GuestAttributes} that the host does not interpret.
+ * The entries that correspond to a mode are taken from the host's file whenever a list is read, so
+ * it follows every {@code chmod}, also one by the host.
  */
 public final class GuestAcls {
     private static final String ACCESS = "system.posix_acl_access";
@@ -23,7 +24,11 @@ public final class GuestAcls {
         private final int mode;
         private final @Nullable Acl acl;
 
-        private Inheritance(int mode, @Nullable Acl acl) {
+        /** Whether the list is the host's, whose kernel passes it on. */
+        private final boolean byHost;
+
+        private Inheritance(int mode, @Nullable Acl acl, boolean byHost) {
+            this.byHost = byHost;
             this.mode = mode;
             this.acl = acl;
         }
@@ -41,6 +46,10 @@ public final class GuestAcls {
         /** Gives the new file its lists. */
         public void apply(Share share, Entry file) {
             if (acl == null) {
+                return;
+            }
+            if (byHost) {
+                share.notes().attributeAdded(file.status());
                 return;
             }
             if (!acl.isMinimal()) {
@@ -63,7 +72,14 @@ public final class GuestAcls {
     public static Inheritance inherit(Share share, Entry directory, int mode, int umask) {
         Acl acl = stored(share, directory, DEFAULT);
         int denied = acl == null ? umask : ~acl.permissions();
-        return new Inheritance(mode & ~(denied & PERMISSIONS), acl);
+        return new Inheritance(
+                mode & ~(denied & PERMISSIONS),
+                acl,
+                acl != null && isHosts(share, directory, DEFAULT));
+    }
+
+    private static boolean isHosts(Share share, Entry file, String name) {
+        return name.equals(GuestAttributes.stored(share, file, name));
     }
 
     private static @Nullable Acl stored(Share share, Entry file, String name) {
@@ -77,7 +93,9 @@ public final class GuestAcls {
         if (!(stored(share, file, name) instanceof Acl acl)) {
             return null;
         }
-        return (name.equals(ACCESS) ? acl.withPermissions(file.status().mode()) : acl).value();
+        FileStatus status = file.status();
+        Acl seen = share.notes().asSeen(acl, status);
+        return (name.equals(ACCESS) ? seen.withPermissions(status.mode()) : seen).value();
     }
 
     /**

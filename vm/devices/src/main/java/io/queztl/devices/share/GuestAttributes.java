@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * A guest's extended attributes. Those of {@code user} are the host's own. Those of {@code
  * security} and {@code trusted}, {@link GuestAcls ACLs}, and the names that Queztl uses, are stored
- * under a prefix, where they mean nothing to the host. Names and values have a byte in each
- * character.
+ * under a prefix, where they mean nothing to the host. An ACL of the host takes the place of such a
+ * one. Names and values have a byte in each character.
  */
 public final class GuestAttributes {
     /** Follows the name of a file's {@link Notes note} in the prefix. */
@@ -55,9 +55,13 @@ public final class GuestAttributes {
     }
 
     /** The host's name of an attribute that the file has; else null. It need not be readable. */
-    private static @Nullable String stored(Share share, Inode file, String name) {
+    static @Nullable String stored(Share share, Inode file, String name) {
         FileStatus status = file.status();
-        for (String stored : share.notes().otherAttributes(file, status)) {
+        List<String> names = share.notes().otherAttributes(file, status);
+        if (GuestAcls.isName(name) && names.contains(name)) {
+            return name;
+        }
+        for (String stored : names) {
             if (stored.endsWith(name) && stored.equals(hostName(share, status, name))) {
                 return stored;
             }
@@ -93,7 +97,9 @@ public final class GuestAttributes {
         List<String> names = new ArrayList<>();
         for (String stored : file.attributeNames()) {
             String name = stored.startsWith(prefix) ? stored.substring(prefix.length()) : stored;
-            if (stored.equals(hostName(share, status, name))) {
+            if (GuestAcls.isName(name)
+                    ? stored.equals(stored(share, file, name))
+                    : stored.equals(hostName(share, status, name))) {
                 names.add(name);
             }
         }
@@ -105,9 +111,11 @@ public final class GuestAttributes {
         checkSupported(name);
         share.checkWritable();
         FileStatus status = file.status();
-        if (!(hostName(share, status, name) instanceof String stored)) {
+        if (!(hostName(share, status, name) instanceof String own)) {
             throw new ShareException(Notes.hasAttributes(status) ? EPERM : EOPNOTSUPP);
         }
+        String stored =
+                GuestAcls.isName(name) && name.equals(stored(share, file, name)) ? name : own;
         share.notes().attributeAdded(status);
         share.change(file, () -> file.setAttribute(stored, value, flags));
     }
@@ -116,8 +124,15 @@ public final class GuestAttributes {
     public static boolean remove(Share share, Entry file, String name) {
         checkSupported(name);
         share.checkWritable();
-        return stored(share, file, name) instanceof String stored
-                && share.entitled(file, () -> file.removeAttribute(stored));
+        if (!(stored(share, file, name) instanceof String stored)) {
+            return false;
+        }
+        boolean removed = share.entitled(file, () -> file.removeAttribute(stored));
+        // The host's list may have hidden one of a guest.
+        if (GuestAcls.isName(stored) && stored(share, file, name) instanceof String hidden) {
+            share.change(file, () -> file.attribute(hidden, null));
+        }
+        return removed;
     }
 
     /**
@@ -126,13 +141,27 @@ public final class GuestAttributes {
      * @param note the attribute for the original's note, or null
      */
     static void adopt(Inode original, @Nullable String note, Map<String, String> copy) {
-        copy.keySet().removeIf(name -> name.startsWith(Notes.ATTRIBUTE + GUEST));
+        copy.keySet().removeIf(name -> isBeside(Notes.ATTRIBUTE, name));
         if (note == null) {
             return;
         }
         for (String name : original.attributeNames()) {
-            if (name.startsWith(note + GUEST) && original.attribute(name) instanceof String value) {
+            if (isBeside(note, name) && original.attribute(name) instanceof String value) {
                 copy.put(Notes.ATTRIBUTE + name.substring(note.length()), value);
+            }
+        }
+    }
+
+    /** Whether an attribute counts only on files whose note has that name. */
+    private static boolean isBeside(String note, String name) {
+        return name.startsWith(note + GUEST) || name.equals(note + LinkOwners.SUFFIX);
+    }
+
+    /** Adds a file's ACLs of the host to the attributes for a copy, as those of a guest. */
+    static void adoptAcls(Inode original, Map<String, String> copy) {
+        for (String name : original.attributeNames()) {
+            if (GuestAcls.isName(name) && original.attribute(name) instanceof String value) {
+                copy.put(Notes.ATTRIBUTE + GUEST + name, value);
             }
         }
     }

@@ -6,6 +6,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 
 /**
  * Holds back all input to a guest while its cache of a shared folder is outdated, so that no
@@ -31,6 +32,7 @@ public final class InputGate {
     private final Clock clock;
     private final List<Runnable> checks = new CopyOnWriteArrayList<>();
     private final List<Refresh> refreshes = new CopyOnWriteArrayList<>();
+    private final List<BooleanSupplier> writeBacks = new CopyOnWriteArrayList<>();
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private final AtomicLong closedUntil = new AtomicLong();
 
@@ -68,6 +70,23 @@ public final class InputGate {
     /** Adds a refresh that input waits for. */
     public void addRefresh(Refresh refresh) {
         refreshes.add(refresh);
+    }
+
+    /** Adds a share's part of {@link #requestWriteBack}; it must not wait. */
+    public void addWriteBack(BooleanSupplier request) {
+        writeBacks.add(request);
+    }
+
+    /**
+     * Has the next refresh write back the guest's stores to mappings, in all shares; returns false
+     * if there can be none.
+     */
+    public boolean requestWriteBack() {
+        boolean any = false;
+        for (BooleanSupplier request : writeBacks) {
+            any |= request.getAsBoolean();
+        }
+        return any;
     }
 
     /** Adds what runs when a refresh has ended; it must not wait. */

@@ -4,6 +4,7 @@ import static io.queztl.devices.share.Errno.*;
 
 import io.queztl.linux.FileStatus;
 import io.queztl.linux.HostFolder;
+import io.queztl.linux.HostFolder.Entry;
 import io.queztl.linux.HostFolder.Inode;
 import io.queztl.linux.LinuxException;
 import java.util.LinkedHashMap;
@@ -18,7 +19,8 @@ import org.jspecify.annotations.Nullable;
  * What the guest has given files that they do not get on the host, where all belong to the user who
  * runs the VM and none is a trap: another owner, the set-id bits, the type of a FIFO, socket or
  * device. It is noted in the extended attribute {@value #ATTRIBUTE} of the file, so that the next
- * VM knows it, too; where the host keeps no such attributes, as for symbolic links, in memory.
+ * VM knows it, too; where the host keeps no such attributes, in memory. Symbolic links have {@link
+ * LinkOwners}. Root also notes theirs on the link itself, so that it follows the host's renames.
  *
  * <p>Another host user could give their own files any such attribute, so it does not count there.
  * If root runs the VM, those files have {@value #ROOT_ATTRIBUTE}, which only root can write.
@@ -111,12 +113,18 @@ public final class Notes {
                 }
             };
     private final NoteCache cache;
+    private final @Nullable LinkOwners links;
     private final int owner;
     private final int ownerGroup;
     private final boolean provisional;
     private final boolean readOnly;
 
-    Notes(DefaultOwner owner, boolean readOnly, Predicate<FileStatus> isOnOtherMount) {
+    Notes(
+            DefaultOwner owner,
+            boolean readOnly,
+            Predicate<FileStatus> isOnOtherMount,
+            @Nullable LinkOwners links) {
+        this.links = links;
         cache = new NoteCache(isOnOtherMount);
         this.owner = owner.user();
         ownerGroup = owner.group();
@@ -131,10 +139,11 @@ public final class Notes {
      */
     public static Map<String, String> attributesOfCopy(Inode inode, FileStatus s) {
         Map<String, String> attributes = inode.userAttributes();
-        Notes notes = new Notes(new DefaultOwner(0, 0, false), true, _ -> true);
+        Notes notes = new Notes(new DefaultOwner(0, 0, false), true, _ -> true, null);
         if (!notes.ours(s)) {
             GuestAttributes.adopt(inode, notes.attributeOf(s), attributes);
         }
+        GuestAttributes.adoptAcls(inode, attributes);
         boolean special = s.type() != FileStatus.REGULAR && s.type() != FileStatus.DIRECTORY;
         int lost = s.mode() & (special ? SET_ID | TYPE : SET_ID);
         if (!notes.ours(s) || lost != 0) {
@@ -190,6 +199,14 @@ public final class Notes {
         return noted(inode, s) instanceof Note note ? note : unnoted(s);
     }
 
+    /**
+     * An ACL as the guest sees it. On another user's file, the entries for the user who runs the VM
+     * are for the guest's user who stands for that one.
+     */
+    Acl asSeen(Acl acl, FileStatus s) {
+        return attributeOf(s) != null ? acl : acl.renumbered(user, owner, group, ownerGroup);
+    }
+
     private Note unnoted(FileStatus s) {
         int shown = s.user();
         int shownGroup = s.group();
@@ -208,10 +225,14 @@ public final class Notes {
         if (attribute == null) {
             return null;
         }
-        if (hasAttributes(s) && stored(inode, s, attribute) instanceof Note note) {
+        if ((hasAttributes(s) || isLink(s)) && stored(inode, s, attribute) instanceof Note note) {
             return note;
         }
         return inMemory.isEmpty() ? null : inMemory.get(Key.of(s));
+    }
+
+    private static boolean isLink(FileStatus s) {
+        return s.type() == FileStatus.SYMBOLIC_LINK;
     }
 
     /** Whether Linux allows extended attributes of users on this type of file. */
@@ -223,7 +244,7 @@ public final class Notes {
         NoteCache.Entry cached = cache.of(s);
         try {
             if (!cached.isRead) {
-                cached.setNote(read(inode, attribute));
+                cached.setNote(isLink(s) ? readLink(inode) : read(inode, attribute));
             }
             return cached.note;
         } catch (LinuxException e) {
@@ -233,6 +254,27 @@ public final class Notes {
 
     private @Nullable Note read(Inode inode, String attribute) {
         return inode.attribute(attribute) instanceof String text ? cache.parse(text) : null;
+    }
+
+    private @Nullable Note readLink(Inode inode) {
+        if (user == 0 && read(inode, ROOT_ATTRIBUTE) instanceof Note note) {
+            return note;
+        }
+        return links != null && inode instanceof Entry link ? links.of(link).owner() : null;
+    }
+
+    /** Writes the note of a symbolic link, or removes it; true if the host stored it. */
+    private boolean writeLink(Inode inode, @Nullable Note note) {
+        boolean inDirectory = links != null && inode instanceof Entry link && links.put(link, note);
+        try {
+            if (user == 0) {
+                inode.attribute(ROOT_ATTRIBUTE, note == null ? null : note.toString());
+                return true;
+            }
+        } catch (LinuxException e) {
+            // It takes CAP_SYS_ADMIN.
+        }
+        return inDirectory;
     }
 
     /** Lifts the mode, which changes the file's change time, so the result is cached at once. */
@@ -260,7 +302,10 @@ public final class Notes {
         cache.remove(s);
         inMemory.remove(Key.of(s));
         boolean plain = isPlain(s, note);
-        boolean written = write(inode, s, plain ? null : note.toString());
+        boolean written =
+                isLink(s)
+                        ? writeLink(inode, plain ? null : note)
+                        : write(inode, s, plain ? null : note.toString());
         if (!written && !plain) {
             inMemory.put(Key.of(s), note);
         }
@@ -268,7 +313,9 @@ public final class Notes {
     }
 
     private boolean isPlain(FileStatus s, Note note) {
-        return !(provisional && ours(s)) && note.equals(unnoted(s));
+        // The directories of a link's other names may have an earlier owner.
+        boolean hasOtherNames = isLink(s) && s.links() > 1;
+        return !(provisional && ours(s)) && !hasOtherNames && note.equals(unnoted(s));
     }
 
     /** Forgets a file whose last name is gone. */
@@ -305,7 +352,8 @@ public final class Notes {
         boolean written =
                 (other || provisional && chown && ours(before))
                         && put(target, mode == null ? before : target.status(), wanted);
-        if (chown && mode == null && !written && !before.changedRecently()) {
+        // Other VMs cache a link's note by the link's change time, not by its directory's.
+        if (chown && mode == null && (isLink(before) || !written && !before.changedRecently())) {
             renewChangeTime(target, before);
         }
     }
@@ -375,7 +423,8 @@ public final class Notes {
         int by = maker == -1 ? owner : maker;
         Note note = new Note(by, makerGroup, mode, device);
         inMemory.remove(Key.of(s));
-        boolean written = !isPlain(s, note) && put(inode, s, note);
+        // A link's directory may still have the owner of one that the host has deleted.
+        boolean written = (isLink(s) || !isPlain(s, note)) && put(inode, s, note);
         NoteCache.Entry cached = cache.add(s, false);
         cached.setNote(written ? note : null);
         cached.isBare = true;

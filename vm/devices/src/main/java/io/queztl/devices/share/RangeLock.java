@@ -10,7 +10,8 @@ package io.queztl.devices.share;
  * @param end the last byte; {@link Long#MAX_VALUE} for all, however the file grows
  */
 public record RangeLock(long handle, long owner, int process, boolean write, long start, long end) {
-    boolean overlaps(long from, long to) {
+    /** Whether it has any byte of a range, which includes {@code to}. */
+    public boolean overlaps(long from, long to) {
         return start <= to && from <= end;
     }
 

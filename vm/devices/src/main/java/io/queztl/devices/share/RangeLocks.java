@@ -38,9 +38,14 @@ public final class RangeLocks {
         this.share = share;
     }
 
-    /** SQLite's WAL index, and the lock table of LMDB. */
-    private static boolean isSharedMemory(String name) {
+    /** Whether a name is that of SQLite's WAL index, or of the lock table of LMDB. */
+    public static boolean isSharedMemory(String name) {
         return name.endsWith("-shm") || name.equals("lock.mdb") || name.endsWith(".mdb-lock");
+    }
+
+    /** Whether the guest has such a lock on a file. */
+    public boolean has(long inode, Predicate<RangeLock> which) {
+        return files.get(inode) instanceof LockedFile file && file.locks().stream().anyMatch(which);
     }
 
     /** The lock of another owner in the guest that is in the way, or null. */

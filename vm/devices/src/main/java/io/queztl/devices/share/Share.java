@@ -2,7 +2,6 @@ package io.queztl.devices.share;
 
 import static io.queztl.devices.share.Errno.*;
 
-import io.queztl.linux.FileLocks;
 import io.queztl.linux.FileStatus;
 import io.queztl.linux.FileSystemStatus;
 import io.queztl.linux.HostFolder;
@@ -48,6 +47,7 @@ public final class Share implements AutoCloseable {
     private final boolean overlay;
     private final boolean inMemory;
     private final Notes notes;
+    private final LinkOwners links = new LinkOwners(this);
     private final Consumer<String> warnings;
     private final Set<String> warned = new HashSet<>();
     private final boolean fill;
@@ -80,7 +80,7 @@ public final class Share implements AutoCloseable {
             overlay = fileSystem.isOverlay();
             inMemory = fileSystem.isInMemory();
         }
-        notes = new Notes(owner, readOnly, this::isOnOtherMount);
+        notes = new Notes(owner, readOnly, this::isOnOtherMount, links);
     }
 
     /** Half of what this process may have open, so that the rest of the VM has enough. */
@@ -166,6 +166,11 @@ public final class Share implements AutoCloseable {
         return notes;
     }
 
+    /** The owners of symbolic links, which must follow the guest's changes of names. */
+    public LinkOwners links() {
+        return links;
+    }
+
     /** Whether the guest may change it now. */
     public boolean writable() {
         return !readOnly || filling;
@@ -245,7 +250,7 @@ public final class Share implements AutoCloseable {
                     fillLock = root.open(0);
                 }
             }
-            return FileLocks.flock(fillLock, FileLocks.Kind.WRITE);
+            return DirectoryLock.FILL.take(fillLock);
         } catch (LinuxException e) {
             return true; // The host's file system has no such locks.
         }

@@ -1,5 +1,6 @@
 package io.queztl.vmm.boot;
 
+import io.queztl.devices.virtio.fs.VirtioFs;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.vmm.boot.Kallsyms.Symbol;
 import java.nio.ByteBuffer;
@@ -10,12 +11,13 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Makes a loaded Linux 6.12 collect the reply of a virtio-fs request right after it has notified
- * the device ({@code docs/inside/share-cache.md}). The device has mostly replied by then, but the
- * driver would wait for an interrupt and a worker thread.
+ * Changes the virtio-fs driver of a loaded Linux 6.12 in three ways ({@code
+ * docs/inside/share-cache.md}). The new code is written into the padding between the kernel's
+ * functions.
  *
- * <p>One call in {@code virtio_fs_enqueue_req} is redirected from {@code virtqueue_notify} to this
- * function, which is written into the padding between the kernel's functions:
+ * <p><b>Replies.</b> The device has mostly replied when its notification returns, but the driver
+ * would wait for an interrupt and a worker thread. So one call in {@code virtio_fs_enqueue_req} is
+ * redirected from {@code virtqueue_notify} to this function:
  *
  * <pre>
  * queue = &amp;((struct virtio_fs *) vq-&gt;vdev-&gt;priv)-&gt;vqs[vq-&gt;index];
@@ -28,6 +30,19 @@ import java.util.Set;
  * <p>The sender of a background request holds a spinlock that its completion takes. Without one,
  * the caller may sleep, and a completion only wakes a sender. That argument holds for the series
  * whose source was read, so other kernels stay as they are.
+ *
+ * <p><b>Mappings.</b> FUSE's operations {@code mmap} and {@code mprotect} begin with this:
+ *
+ * <pre>
+ * if (is_virtio_fs(file) &amp;&amp; flags &amp; VM_MAYSHARE &amp;&amp; fuse_file_ioctl(file, MAPPED, flags) == 1)
+ *     invalidate_inode_pages2(file-&gt;f_mapping);
+ * </pre>
+ *
+ * <p><b>Locks on directories.</b> FUSE's directories get the operation {@code flock}:
+ *
+ * <pre>
+ * is_virtio_fs(file) ? fuse_file_flock(file, command, lock) : locks_lock_inode_wait(inode, lock);
+ * </pre>
  */
 final class VirtioFsPatch {
     /** On the kernel's command line, the last of these two decides. Linux ignores them. */
@@ -41,14 +56,23 @@ final class VirtioFsPatch {
                     "virtio_fs",
                     "virtio_fs_vq",
                     "fuse_dev",
-                    "fuse_conn");
+                    "fuse_conn",
+                    "file",
+                    "inode",
+                    "super_block",
+                    "vm_area_struct",
+                    "file_operations",
+                    "vm_operations_struct");
 
     private static final int CALL = 0xe8, CALL_BYTES = 5, NOP = 0x90, INT3 = 0xcc;
 
     /** Linux may write the accounting of its call depth before a function. */
     private static final int PREFIX_BYTES = 16;
 
-    private static final int ROOM_BYTES = 256;
+    private static final int ROOM_BYTES = 512;
+
+    /** The first instruction of a function that is called through a pointer. */
+    private static final String ENDBR64 = "f30f1efa";
 
     /** The kernel is not as this patch expects. */
     private static final class MismatchException extends Exception {
@@ -98,22 +122,50 @@ final class VirtioFsPatch {
             if (!(Kallsyms.find(image, text.virtual()) instanceof Kallsyms symbols)) {
                 return false;
             }
-            new VirtioFsPatch(image, symbols).write(memory, text.physical());
+            new VirtioFsPatch(image, symbols).write(memory, text);
             return true;
         } catch (MismatchException | Bytes.TruncatedException e) {
             return false;
         }
     }
 
-    private void write(GuestMemory memory, long physical) throws MismatchException {
+    private void write(GuestMemory memory, ElfKernel.Segment text) throws MismatchException {
+        long physical = text.physical();
         long notify = symbol("virtqueue_notify").start();
         long call = onlyCall(symbol("virtio_fs_enqueue_req"), notify);
-        assemble(notify);
+        long fuseMmap = symbol("fuse_file_mmap").start();
+        long mmap =
+                operation(
+                        "fuse_file_operations",
+                        "file_operations",
+                        "mmap",
+                        text.virtual() + fuseMmap);
+        long mprotect = operation("fuse_file_vm_ops", "vm_operations_struct", "mprotect", 0);
+        long flock = operation("fuse_dir_operations", "file_operations", "flock", 0);
+
+        assembleNotify(notify);
+        long announce = assembleAnnounce();
+        Map<Long, Long> operations =
+                Map.of(
+                        mmap, assembleMmap(announce, fuseMmap),
+                        mprotect, assembleMprotect(announce),
+                        flock, assembleFlock());
         memory.write(physical + room, code.array(), 0, code.position());
         memory.write32(physical + call + 1, (int) (room + PREFIX_BYTES - (call + CALL_BYTES)));
+        operations.forEach((at, target) -> memory.write64(physical + at, text.virtual() + target));
     }
 
-    private void assemble(long notify) throws MismatchException {
+    /** Returns where a table of operations has a pointer, which must have the expected value. */
+    private long operation(String table, String struct, String member, long expected)
+            throws MismatchException {
+        long at = symbol(table).start() + offset(struct, member);
+        if (image.i64(at) != expected) {
+            throw new MismatchException();
+        }
+        return at;
+    }
+
+    private void assembleNotify(long notify) throws MismatchException {
         Arrays.fill(code.array(), 0, PREFIX_BYTES, (byte) NOP);
         code.position(PREFIX_BYTES);
         emit("488b87").putInt(offset("virtqueue", "vdev")); // mov rax, [rdi + ...]
@@ -136,13 +188,75 @@ final class VirtioFsPatch {
         branch("e9", symbol("virtio_fs_requests_done_work").start()); // jmp
     }
 
+    /** Assembles a function of the file in rdi and the flags in rdx, which returns 0. */
+    private long assembleAnnounce() throws MismatchException {
+        long done = here();
+        emit("31c0c3cc"); // xor eax, eax; ret; int3
+        long start = here();
+        compareFileSystem();
+        branch("0f85", done); // jne
+        emit("f6c280"); // test dl, VM_MAYSHARE
+        branch("0f84", done); // jz
+        emit("57be").putInt(VirtioFs.MAPPED); // push rdi; mov esi, ...
+        branch("e8", symbol("fuse_file_ioctl").start()); // call
+        emit("5f83f801"); // pop rdi; cmp eax, 1
+        branch("0f85", done); // jne
+        emit("488bbf").putInt(offset("file", "f_mapping")); // mov rdi, [rdi + ...]
+        branch("e8", symbol("invalidate_inode_pages2").start()); // call
+        branch("e9", done); // jmp
+        return start;
+    }
+
+    private long assembleMmap(long announce, long fuseMmap) throws MismatchException {
+        long start = here();
+        // vm_flags is in the union without a name that follows.
+        int flags = offset("vm_area_struct", "vm_page_prot") + Long.BYTES;
+        emit(ENDBR64 + "5756"); // push rdi; push rsi
+        emit("488b96").putInt(flags); // mov rdx, [rsi + ...]
+        branch("e8", announce); // call
+        emit("5e5f"); // pop rsi; pop rdi
+        branch("e9", fuseMmap); // jmp
+        return start;
+    }
+
+    private long assembleMprotect(long announce) throws MismatchException {
+        long start = here();
+        emit(ENDBR64 + "4889ca"); // mov rdx, rcx
+        emit("488bbf").putInt(offset("vm_area_struct", "vm_file")); // mov rdi, [rdi + ...]
+        branch("e9", announce); // jmp
+        return start;
+    }
+
+    private long assembleFlock() throws MismatchException {
+        long start = here();
+        emit(ENDBR64);
+        compareFileSystem();
+        branch("0f84", symbol("fuse_file_flock").start()); // je
+        emit("488bbf").putInt(offset("file", "f_inode")); // mov rdi, [rdi + ...]
+        emit("4889d6"); // mov rsi, rdx
+        branch("e9", symbol("locks_lock_inode_wait").start()); // jmp
+        return start;
+    }
+
+    /** Sets ZF if the file in rdi is one of virtio-fs, and not of a FUSE server in the guest. */
+    private void compareFileSystem() throws MismatchException {
+        emit("488b87").putInt(offset("file", "f_inode")); // mov rax, [rdi + ...]
+        emit("488b80").putInt(offset("inode", "i_sb")); // mov rax, [rax + ...]
+        branch("488d0d", symbol("virtio_fs_type").start()); // lea rcx, [rip + ...]
+        emit("483988").putInt(offset("super_block", "s_type")); // cmp [rax + ...], rcx
+    }
+
+    private long here() {
+        return room + code.position();
+    }
+
     private ByteBuffer emit(String hex) {
         return code.put(HexFormat.of().parseHex(hex));
     }
 
     private void branch(String opcode, long target) {
         emit(opcode);
-        code.putInt((int) (target - (room + code.position() + Integer.BYTES)));
+        code.putInt((int) (target - (here() + Integer.BYTES)));
     }
 
     private long onlyCall(Symbol caller, long callee) throws MismatchException {

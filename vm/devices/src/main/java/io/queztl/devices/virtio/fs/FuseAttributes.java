@@ -65,6 +65,8 @@ final class FuseAttributes {
             s.expect(node, Inotify.ATTRIB | (modifies ? Inotify.MODIFY : 0));
             if (s.nodes.type(node) != FileStatus.SYMBOLIC_LINK) {
                 s.unsynced.add(node);
+            } else if (!s.tree.isRemoved(node)) {
+                s.expectLinkOwners(s.tree.parent(node));
             }
             if ((which & KILL_SET_ID) != 0) {
                 s.share.notes().clearSetId(entry);
@@ -76,6 +78,9 @@ final class FuseAttributes {
                 s.handles.get(handle).file().size(size);
             } else if ((which & SET_SIZE) != 0) {
                 s.share.change(entry, () -> entry.size(size));
+            }
+            if ((which & SET_SIZE) != 0) {
+                s.mappings.twins.zeroed(node, size, Long.MAX_VALUE);
             }
             if ((which & (SET_ACCESSED | SET_MODIFIED)) != 0) {
                 entry.times(times);

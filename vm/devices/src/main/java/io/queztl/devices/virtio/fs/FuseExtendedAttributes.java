@@ -90,6 +90,7 @@ final class FuseExtendedAttributes {
             if (isAcl(s, name)) {
                 GuestAcls.set(s.share, file, name, r.bytes(size), killsSetGroupId);
             } else {
+                s.attributesSet++;
                 GuestAttributes.set(s.share, file, name, r.bytes(size), flags);
             }
         }

@@ -7,6 +7,7 @@ import static io.queztl.devices.virtio.fs.FuseLayout.WRITE_KILL_SET_ID;
 import io.queztl.devices.share.DirectoryEntry;
 import io.queztl.devices.share.GuestAcls;
 import io.queztl.devices.share.GuestAcls.Inheritance;
+import io.queztl.devices.share.GuestAttributes;
 import io.queztl.devices.share.Notes;
 import io.queztl.devices.share.PathTree;
 import io.queztl.devices.share.ShareException;
@@ -14,6 +15,7 @@ import io.queztl.devices.virtio.DescriptorChain;
 import io.queztl.images.disk.ScatterList;
 import io.queztl.linux.FileStatus;
 import io.queztl.linux.FolderCalls;
+import io.queztl.linux.HostFile;
 import io.queztl.linux.HostFolder.Entry;
 import io.queztl.linux.HostFolder.OpenFile;
 import io.queztl.linux.Inotify;
@@ -32,6 +34,8 @@ final class FuseFiles {
 
     private static final int DT_REG = 8;
 
+    private static final String CAPABILITIES = "security.capability";
+
     private FuseFiles() {}
 
     private static int access(FuseSession s, int flags) {
@@ -48,12 +52,13 @@ final class FuseFiles {
 
     static void open(FuseSession s, FuseRequest r) {
         int node = s.nodes.node(r.node);
-        int access = access(s, r.u32());
+        int flags = r.u32();
+        int access = access(s, flags);
         s.delegations.beforeOpen(s.nodes.id(node));
         try (Entry entry = s.find(node)) {
             FileStatus status = entry.status();
             OpenFile file = s.share.entitled(entry, () -> entry.open(access));
-            s.openFiles.opened(replyOpen(s, node, access, file, status), status);
+            s.openFiles.opened(replyOpen(s, node, flags, file, status), status);
         }
     }
 
@@ -67,10 +72,24 @@ final class FuseFiles {
     }
 
     private static Handle replyOpen(
-            FuseSession s, int node, int access, OpenFile file, FileStatus status) {
-        Handle handle = s.handles.add(node, access, s.target(node, file, status));
-        s.reply.u64(handle.number).u32(s.cache.opened(handle, status) ? KEEP_CACHE : 0).u32(0);
+            FuseSession s, int node, int flags, OpenFile file, FileStatus status) {
+        Handle handle = s.handles.add(node, flags & O_ACCESS, s.target(node, file, status));
+        int cache = s.cache.opened(handle, status) ? KEEP_CACHE : 0;
+        s.reply.u64(handle.number).u32(appendsDirectly(s, flags, file, status) ? DIRECT_IO : cache);
+        s.reply.u32(0);
         return handle;
+    }
+
+    /**
+     * Linux splits a write through its page cache at a page's end, and others could append between
+     * the parts. But only there does it notice at once that a write has cleared set-ID bits.
+     */
+    private static boolean appendsDirectly(
+            FuseSession s, int flags, OpenFile file, FileStatus status) {
+        int access = flags & O_ACCESS;
+        return (flags & O_APPEND) != 0
+                && (access == O_WRONLY || access != 0 && s.negotiated(INIT_EXT))
+                && (s.share.notes().of(file, status).modeOf(status) & Notes.SET_ID) == 0;
     }
 
     /** CREATE, or TMPFILE for a file without a name. */
@@ -115,7 +134,7 @@ final class FuseFiles {
                                 : made
                                         ? s.replyNew(parent, name, file, status)
                                         : s.replyEntry(parent, name, file);
-                s.openFiles.opened(replyOpen(s, node, access, file, status), status);
+                s.openFiles.opened(replyOpen(s, node, flags, file, status), status);
             } catch (ShareException | LinuxException e) {
                 file.close();
                 throw e;
@@ -134,21 +153,20 @@ final class FuseFiles {
     }
 
     static void read(FuseSession s, FuseRequest r, DescriptorChain chain, ScatterList list) {
-        OpenFile file = s.handles.get(r.u64()).file();
+        Handle handle = s.handles.get(r.u64());
+        HostFile file = handle.file().data();
         long offset = r.u64();
         long count = Math.min(Integer.toUnsignedLong(r.u32()), MAX_DATA);
         s.delegations.read((int) r.node);
         chain.skipWritable(OUT_HEADER);
         list.clear();
         if (chain.scatter(count, list) > 0) {
-            chain.wrote(
-                    file.data()
-                            .read(
-                                    offset,
-                                    list.memory(),
-                                    list.offsets(),
-                                    list.lengths(),
-                                    list.count()));
+            long read =
+                    file.read(offset, list.memory(), list.offsets(), list.lengths(), list.count());
+            if (s.mappings.isWritten(handle.node) && (r.u32() & HAS_LOCK_OWNER) == 0) {
+                s.mappings.twins.cached(handle.node, offset, list, read);
+            }
+            chain.wrote(read);
         }
     }
 
@@ -170,12 +188,24 @@ final class FuseFiles {
             s.expect(handle.node, Inotify.ATTRIB);
             s.share.notes().clearSetId(file);
         }
+        boolean direct = (flags & HAS_LOCK_OWNER) != 0;
+        if (direct) {
+            removeCapabilities(s, handle);
+        }
         // The end may not be where the guest has seen it last.
         file.appending(append && !mapped);
         s.unsynced.add(handle.node);
         list.clear();
-        long written = 0;
-        if (chain.gather(count, list) > 0) {
+        long written = chain.gather(count, list);
+        if (mapped) {
+            s.mappings.add(handle, Mappings.WRITES); // A kernel without the patch has not said so.
+            s.mappings.twins.writeBack(handle.node, offset, list, file.data());
+            s.openFiles.wroteBack(handle);
+        } else if (written > 0) {
+            if (!direct) {
+                // Before the write, so that the twin has no store that the host lacks.
+                s.mappings.twins.cached(handle.node, offset, list, written);
+            }
             written =
                     file.data()
                             .write(
@@ -187,6 +217,19 @@ final class FuseFiles {
         }
         s.openFiles.written(handle, offset + written, append && !mapped);
         s.reply.u32((int) written).u32(0);
+    }
+
+    /** Linux itself does this only for a write through its page cache. */
+    private static void removeCapabilities(FuseSession s, Handle handle) {
+        long changes = s.cache.leases.changes() + s.attributesSet;
+        if (handle.withoutCapabilitiesAt != changes
+                && GuestAttributes.has(s.share, handle.file(), CAPABILITIES)) {
+            s.expect(handle.node, Inotify.ATTRIB);
+            try (Entry entry = handle.file().entry()) {
+                GuestAttributes.remove(s.share, entry, CAPABILITIES);
+            }
+        }
+        handle.withoutCapabilitiesAt = changes;
     }
 
     static void readDirectory(FuseSession s, FuseRequest r, boolean plus) {
@@ -240,7 +283,11 @@ final class FuseFiles {
         s.share.checkWritable();
         s.expect(handle.node, Inotify.MODIFY | Inotify.ATTRIB);
         s.openFiles.resized(handle.node);
-        FolderCalls.allocate(handle.file(), r.u32(), offset, bytes);
+        int mode = r.u32();
+        FolderCalls.allocate(handle.file(), mode, offset, bytes);
+        if ((mode & (HostFile.PUNCH_HOLE | HostFile.ZERO_RANGE)) != 0) {
+            s.mappings.twins.zeroed(handle.node, offset, offset + bytes);
+        }
         s.unsynced.add(handle.node);
     }
 

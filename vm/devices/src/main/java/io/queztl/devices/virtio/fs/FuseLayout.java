@@ -1,7 +1,8 @@
 package io.queztl.devices.virtio.fs;
 
 /**
- * The numbers of FUSE 7.37, from Linux's {@code include/uapi/linux/fuse.h}. All is little-endian.
+ * The numbers of FUSE 7.37, and of one later flag, from Linux's {@code include/uapi/linux/fuse.h}.
+ * All is little-endian.
  *
  * <pre>
  *   request: length[4] opcode[4] unique[8] node[8] uid[4] gid[4] pid[4] unused[4] arguments
@@ -37,7 +38,7 @@ final class FuseLayout {
     static final int SETXATTR = 21, GETXATTR = 22, LISTXATTR = 23, REMOVEXATTR = 24;
     static final int FLUSH = 25, INIT = 26, OPENDIR = 27, READDIR = 28, RELEASEDIR = 29;
     static final int FSYNCDIR = 30, GETLK = 31, SETLK = 32, SETLKW = 33, CREATE = 35;
-    static final int INTERRUPT = 36, DESTROY = 38, BATCH_FORGET = 42, FALLOCATE = 43;
+    static final int INTERRUPT = 36, DESTROY = 38, IOCTL = 39, BATCH_FORGET = 42, FALLOCATE = 43;
     static final int READDIRPLUS = 44, RENAME2 = 45, LSEEK = 46, SYNCFS = 50, TMPFILE = 51;
 
     // Flags of INIT.
@@ -53,10 +54,19 @@ final class FuseLayout {
      */
     static final int HANDLE_KILLPRIV_V2 = 1 << 28;
 
+    /** A second word of flags follows. The device agrees only for {@link #DIRECT_IO_ALLOW_MMAP}. */
+    static final int INIT_EXT = 1 << 30;
+
+    /** In the second word, since Linux 6.6: a file with {@link #DIRECT_IO} can be mapped. */
+    static final int DIRECT_IO_ALLOW_MMAP = 1 << 4;
+
     // What SETATTR sets.
     static final int SET_MODE = 1, SET_USER = 1 << 1, SET_GROUP = 1 << 2, SET_SIZE = 1 << 3;
     static final int SET_ACCESSED = 1 << 4, SET_MODIFIED = 1 << 5, SET_BY_HANDLE = 1 << 6;
     static final int SET_ACCESSED_NOW = 1 << 7, SET_MODIFIED_NOW = 1 << 8, KILL_SET_ID = 1 << 11;
+
+    /** In the reply to OPEN: reads and writes bypass the guest's page cache. */
+    static final int DIRECT_IO = 1;
 
     /** In the reply to OPEN: the cached pages of the file are current. */
     static final int KEEP_CACHE = 1 << 1;
@@ -73,6 +83,9 @@ final class FuseLayout {
     /** A write of pages that a mapping has changed. */
     static final int WRITE_CACHE = 1;
 
+    /** In READ and WRITE. Linux names a lock owner only when it bypasses its page cache. */
+    static final int HAS_LOCK_OWNER = 1 << 1;
+
     static final int WRITE_KILL_SET_ID = 1 << 2;
 
     // Locks: the flag of flock(2), and the types.
@@ -80,7 +93,7 @@ final class FuseLayout {
     static final int F_RDLCK = 0, F_WRLCK = 1, F_UNLCK = 2;
 
     // Flags of open(2).
-    static final int O_ACCESS = 3, O_EXCL = 0200, O_TRUNC = 01000, O_APPEND = 02000;
+    static final int O_WRONLY = 1, O_ACCESS = 3, O_EXCL = 0200, O_TRUNC = 01000, O_APPEND = 02000;
 
     private FuseLayout() {}
 }

@@ -97,8 +97,44 @@ final class FuseLocks {
         if (waiters.size() >= MAX_WAITERS) {
             throw new ShareException(ENOLCK);
         }
-        waiters.add(new Waiter(HeldChain.of(chain), r.unique, request.flock, lock, r.queue));
+        HeldChain held = r.resumed != null ? r.resumed : HeldChain.of(chain);
+        waiters.add(new Waiter(held, r.unique, request.flock, lock, r.queue));
         return false;
+    }
+
+    /** Whether a request would end or weaken a lock that others outside the guest may wait for. */
+    static boolean givesUpLock(FuseSession s, FuseRequest r) {
+        boolean releases = r.opcode == RELEASE || r.opcode == RELEASEDIR;
+        if (!releases && r.opcode != FLUSH && r.opcode != SETLK && r.opcode != SETLKW) {
+            return false;
+        }
+        Handle handle = s.handles.get(r.first64());
+        RangeLocks.Target target = handle.target;
+        if (target == null || RangeLocks.isSharedMemory(target.name())) {
+            return false;
+        }
+        if (releases) {
+            return handle.flock != F_UNLCK
+                    || s.ranges.has(target.inode(), held -> held.handle() == handle.number);
+        }
+        if (r.opcode == FLUSH) {
+            r.skip(16);
+            long owner = r.u64();
+            r.rewind();
+            return s.ranges.has(target.inode(), held -> held.owner() == owner);
+        }
+        Request request = Request.read(r);
+        r.rewind();
+        if (request.flock) {
+            return handle.flock != F_UNLCK && handle.flock != request.type;
+        }
+        return request.type != F_WRLCK
+                && s.ranges.has(
+                        target.inode(),
+                        held ->
+                                held.owner() == request.lock.owner()
+                                        && held.overlaps(request.lock.start(), request.lock.end())
+                                        && (held.write() || request.type == F_UNLCK));
     }
 
     /** Takes a lock if nothing is in the way. */
@@ -112,6 +148,9 @@ final class FuseLocks {
         if (granted) {
             s.cache.locked();
             s.delegations.suspend();
+            if (!RangeLocks.isSharedMemory(handle.target().name())) {
+                s.mappings.locked();
+            }
         }
         return granted;
     }
@@ -193,6 +232,7 @@ final class FuseLocks {
             s.ranges.release(handle.target.inode(), handle.number);
         }
         s.openFiles.closing(handle);
+        s.mappings.closing(handle);
         s.handles.remove(handle);
         released = true;
     }

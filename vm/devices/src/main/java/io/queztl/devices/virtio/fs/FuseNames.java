@@ -4,6 +4,7 @@ import static io.queztl.devices.share.Errno.*;
 
 import io.queztl.devices.share.GuestAcls;
 import io.queztl.devices.share.GuestAcls.Inheritance;
+import io.queztl.devices.share.LinkOwners.Link;
 import io.queztl.devices.share.Notes;
 import io.queztl.devices.share.PathTree;
 import io.queztl.devices.share.ShareException;
@@ -42,6 +43,7 @@ final class FuseNames {
         String name = r.name();
         String target = r.string();
         try (Entry directory = s.toCreate(parent, name)) {
+            s.expectLinkOwners(parent);
             s.share.change(directory, () -> directory.symlink(name, target));
             try (Entry made = s.locator.child(directory, name)) {
                 s.own(r, directory, made, made.status(), 0, 0);
@@ -101,9 +103,14 @@ final class FuseNames {
         }
         try (Entry directory = s.toCreate(parent, name);
                 Entry file = s.find(node)) {
+            Link link = isLink(file.status()) ? s.share.links().of(file) : null;
             s.share.change(
                     directory,
                     () -> s.share.change(file, () -> FolderCalls.link(file, directory, name)));
+            if (link != null) {
+                s.expectLinkOwners(parent);
+                s.share.links().replaced(directory, name, null, link);
+            }
             s.replyEntry(parent, name, file);
         }
     }
@@ -120,7 +127,8 @@ final class FuseNames {
         try (Entry source = s.toChange(from);
                 Entry target = s.toChange(to);
                 Entry moved = s.locator.child(source, name)) {
-            replaced = flags == 0 ? statusOf(s, target, newName) : null;
+            FileStatus other = statusOf(s, target, newName);
+            replaced = flags == 0 ? other : null;
             int both =
                     Inotify.ATTRIB
                             | (flags == FolderCalls.RENAME_EXCHANGE
@@ -133,8 +141,20 @@ final class FuseNames {
                             ? () -> source.rename(name, target, newName)
                             : () -> FolderCalls.rename(source, name, target, newName, flags);
             // A directory that moves must be writable itself, for its "..".
-            s.share.change(
-                    moved, () -> s.share.change(source, () -> s.share.change(target, rename)));
+            Runnable entitled =
+                    () ->
+                            s.share.change(
+                                    moved,
+                                    () ->
+                                            s.share.change(
+                                                    source, () -> s.share.change(target, rename)));
+            if (moved.type() == FileStatus.SYMBOLIC_LINK || isLink(other)) {
+                s.expectLinkOwners(from);
+                s.expectLinkOwners(to);
+                s.share.links().rename(source, name, target, newName, entitled);
+            } else {
+                entitled.run();
+            }
         }
         if (replaced != null && (from != to || !name.equals(newName))) {
             s.unlinked(to, newName, replaced);
@@ -154,11 +174,20 @@ final class FuseNames {
         try (Entry directory = s.toChange(parent)) {
             FileStatus status = statusOf(s, directory, name);
             s.expect(parent, name, Inotify.DELETE);
+            Link link = isLink(status) ? s.share.links().at(directory, name) : null;
             s.share.change(directory, () -> directory.unlink(name, isDirectory));
+            if (link != null) {
+                s.expectLinkOwners(parent);
+                s.share.links().replaced(directory, name, link, null);
+            }
             if (status != null) {
                 s.unlinked(parent, name, status);
             }
         }
+    }
+
+    private static boolean isLink(@Nullable FileStatus status) {
+        return status != null && status.type() == FileStatus.SYMBOLIC_LINK;
     }
 
     /** Null if there is no such name. */

@@ -5,9 +5,12 @@ import static io.queztl.devices.virtio.fs.FuseLayout.*;
 
 import io.queztl.devices.share.ShareException;
 import io.queztl.devices.virtio.DescriptorChain;
+import io.queztl.devices.virtio.HeldChain;
+import io.queztl.devices.virtio.fs.VirtioFsState.Unlock;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The request that is being served, copied out of the guest's memory except for the data of a
@@ -32,11 +35,15 @@ final class FuseRequest {
     int user;
     int group;
 
+    /** Its chain, if it is one of the {@link DeferredUnlocks}. */
+    @Nullable HeldChain resumed;
+
     /** Reads the next one; false if it has no header. */
     boolean begin(DescriptorChain chain) {
         if (chain.read(bytes, 0, IN_HEADER) < IN_HEADER) {
             return false;
         }
+        resumed = null;
         buffer.clear();
         opcode = buffer.getInt(4);
         unique = buffer.getLong(8);
@@ -46,6 +53,26 @@ final class FuseRequest {
         int most = opcode == WRITE ? WRITE_ARGUMENTS : opcode == BATCH_FORGET ? 8 : MAX_ARGUMENTS;
         buffer.limit(chain.read(bytes, 0, most));
         return true;
+    }
+
+    /** Makes it a request that was deferred. */
+    void resume(Unlock unlock) {
+        resumed = unlock.chain();
+        queue = unlock.queue();
+        opcode = unlock.opcode();
+        unique = unlock.unique();
+        node = user = group = 0;
+        buffer.clear().put(unlock.arguments().getBytes(StandardCharsets.ISO_8859_1)).flip();
+    }
+
+    /** The first bytes of its arguments, one in each character. */
+    String arguments(int most) {
+        return new String(bytes, 0, Math.min(most, buffer.limit()), StandardCharsets.ISO_8859_1);
+    }
+
+    /** The arguments are to be read again. */
+    void rewind() {
+        buffer.rewind();
     }
 
     private ByteBuffer having(int count) {

@@ -9,6 +9,7 @@ import io.queztl.devices.share.Share;
 import io.queztl.devices.share.ShareException;
 import io.queztl.devices.virtio.DescriptorChain;
 import io.queztl.devices.virtio.MalformedRingException;
+import io.queztl.devices.virtio.fs.VirtioFsState.Unlock;
 import io.queztl.images.disk.ScatterList;
 import io.queztl.linux.LinuxException;
 import org.jspecify.annotations.Nullable;
@@ -22,7 +23,7 @@ final class FuseServer {
     enum Served {
         /** It is not served, since it is likely to take long. */
         NOT_YET,
-        /** It waits for a lock, so its chain is not to be given back yet. */
+        /** It waits to take or give up a lock, so its chain is not to be given back yet. */
         AWAITS_LOCK,
         /** It is the agent's, and waits for outdated files. */
         AWAITS_CHANGE,
@@ -54,6 +55,7 @@ final class FuseServer {
 
     final FuseReply reply = new FuseReply();
     final FuseLocks locks = new FuseLocks();
+    final DeferredUnlocks unlocks;
     final OutdatedFiles outdated;
     final FuseRefresh refresh;
     final FolderWatch watch;
@@ -80,6 +82,7 @@ final class FuseServer {
         this.share = share;
         this.gate = gate;
         leases = new Leases(gate);
+        unlocks = new DeferredUnlocks(gate);
         outdated = new OutdatedFiles(gate, wakeAgent);
         refresh = new FuseRefresh(outdated);
         watch = new FolderWatch(leases, outdated);
@@ -90,6 +93,7 @@ final class FuseServer {
             }
         });
         gate.addRefresh(outdated);
+        gate.addWriteBack(() -> session.mappings.requestWriteBack());
     }
 
     /**
@@ -111,6 +115,13 @@ final class FuseServer {
             case INIT, DESTROY, FSYNC, FSYNCDIR, SYNCFS, FALLOCATE, SETLKW -> Served.NOT_YET;
             default -> finish(chain, list);
         };
+    }
+
+    /** Serves one of the {@link #unlocks}, which becomes {@code chain}. */
+    Served resume(Unlock unlock, DescriptorChain chain, ScatterList list) {
+        request.resume(unlock);
+        unlock.chain().resume(chain, OUT_HEADER);
+        return finish(chain, list);
     }
 
     /** The reply to the last request has passed the gate. */
@@ -145,6 +156,8 @@ final class FuseServer {
                 if (!refresh.serve(session, request, chain)) {
                     return Served.AWAITS_CHANGE;
                 }
+            } else if (unlocks.defer(session, request, chain)) {
+                return Served.AWAITS_LOCK;
             } else if (request.opcode != SETLK && request.opcode != SETLKW) {
                 passed = perform(session, request, chain, list);
             } else if (!locks.set(session, request, chain)) {
@@ -167,7 +180,10 @@ final class FuseServer {
             polledBy = Thread.currentThread();
         }
         return switch (request.opcode) {
-            case READ, WRITE, FLUSH, RELEASE, RELEASEDIR -> Served.DATA;
+            case READ, WRITE, IOCTL, FLUSH, RELEASE, RELEASEDIR -> Served.DATA;
+            // Their senders may hold the inode's lock, which the agent takes to write pages back.
+            case SETATTR, GETXATTR, SETXATTR, REMOVEXATTR, FSYNC, FALLOCATE, LSEEK ->
+                    session.isMappedForWriting(request.node) ? Served.DATA : Served.NEWS;
             default -> Served.NEWS;
         };
     }
@@ -241,6 +257,7 @@ final class FuseServer {
             case FSYNC, FSYNCDIR -> FuseFiles.sync(s, r);
             case FALLOCATE -> FuseFiles.allocate(s, r);
             case LSEEK -> FuseFiles.seek(s, r);
+            case IOCTL -> Mappings.ioctl(s, r);
             case SYNCFS -> s.unsynced.sync(s);
             case GETLK -> FuseLocks.test(s, r);
             case RELEASE, RELEASEDIR -> locks.release(s, r);
@@ -254,17 +271,19 @@ final class FuseServer {
         }
         int readAhead = r.u32();
         int offered = r.u32();
+        boolean mapsDirect = (offered & INIT_EXT) != 0 && (r.u32() & DIRECT_IO_ALLOW_MMAP) != 0;
         mounted = true;
         reset();
         // A local folder is served by the vCPU that asks, so reading ahead would overlap nothing.
         session.flags = offered & (share.isLocal() ? FLAGS & ~ASYNC_READ : FLAGS);
+        session.flags |= mapsDirect ? INIT_EXT : 0;
         if (watch.hasListener()) {
             session.cache.watchKnown();
         }
         reply.u32(MAJOR).u32(MINOR).u32(readAhead).u32(session.flags);
         reply.u16(BACKGROUND).u16(BACKGROUND * 3 / 4).u32(MAX_DATA);
         reply.u32(1); // times are exact to the nanosecond
-        reply.u16(MAX_PAGES).zeros(34);
+        reply.u16(MAX_PAGES).u16(0).u32(mapsDirect ? DIRECT_IO_ALLOW_MMAP : 0).zeros(28);
     }
 
     /** Forgets the guest's nodes, and closes its files. Its waiters find their handles gone. */

@@ -32,11 +32,15 @@ final class FuseSession {
     final Locator locator;
     final GuestCache cache;
     final OpenFiles openFiles;
+    final Mappings mappings;
     final Delegations delegations;
     final FuseRecall recall = new FuseRecall();
 
     /** The flags of the reply to INIT; 0 in the state of an earlier version. */
     int flags;
+
+    /** Counts the extended attributes that the guest has set. */
+    long attributesSet;
 
     FuseSession(
             Share share,
@@ -52,11 +56,17 @@ final class FuseSession {
         cache = new GuestCache(share, nodes, handles, locator, leases, watch);
         delegations = new Delegations(watch, outdated, gate);
         openFiles = new OpenFiles(share, nodes, watch, outdated);
+        mappings = new Mappings(share, nodes, watch);
     }
 
     /** Whether guest and device have agreed on a flag of INIT. */
     boolean negotiated(int flag) {
         return (flags & flag) != 0;
+    }
+
+    /** Whether the guest has mapped the file of a node ID for writing. */
+    boolean isMappedForWriting(long id) {
+        return nodes.has(id) && mappings.isWritten(nodes.node(id));
     }
 
     /** The request is about to cause these kinds of inotify events for a name in a directory. */
@@ -72,6 +82,12 @@ final class FuseSession {
         } else if (!tree.name(node).isEmpty()) {
             cache.watch.expect(OwnChange.ANYWHERE, tree.name(node), kinds);
         }
+    }
+
+    /** The request may change the owners that a directory has of its symbolic links. */
+    void expectLinkOwners(int directory) {
+        expect(directory, Inotify.ATTRIB);
+        unsynced.add(directory);
     }
 
     /** See {@link Locator#find}. */

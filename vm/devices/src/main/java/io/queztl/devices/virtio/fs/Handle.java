@@ -18,6 +18,12 @@ final class Handle {
     /** The type of its {@code flock} lock. */
     int flock = FuseLayout.F_UNLCK;
 
+    /** The kind of its {@link Mappings mapping}. */
+    int mapping = Mappings.NONE;
+
+    /** How many changes the share had when the file was last seen to have no capabilities. */
+    long withoutCapabilitiesAt = -1;
+
     /** Null if a restored VM could not open it again, or has lost a lock on it. */
     RangeLocks.@Nullable Target target;
 

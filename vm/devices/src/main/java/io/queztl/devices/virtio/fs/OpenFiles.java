@@ -1,6 +1,7 @@
 package io.queztl.devices.virtio.fs;
 
 import static io.queztl.devices.share.Errno.ESTALE;
+import static io.queztl.devices.virtio.fs.FuseLayout.O_WRONLY;
 
 import io.queztl.devices.share.Share;
 import io.queztl.devices.share.ShareException;
@@ -20,7 +21,6 @@ import java.util.concurrent.ConcurrentHashMap;
  * copy_file_range} and mappings use its pages and its length as they are.
  */
 final class OpenFiles {
-    private static final int O_WRONLY = 1;
     private static final int SLOTS = 4096;
 
     /** A file whose changes inotify may miss, and its last status. */
@@ -72,6 +72,11 @@ final class OpenFiles {
         if (appended && readers.containsKey(id) && handle.file().status().size() != end) {
             watch.outdate(id);
         }
+    }
+
+    /** The guest has written back pages of a mapping. */
+    void wroteBack(Handle handle) {
+        outdated.wroteBack(nodes.id(handle.node));
     }
 
     /** The guest has opened a file, which may have changed since the guest was sent its length. */

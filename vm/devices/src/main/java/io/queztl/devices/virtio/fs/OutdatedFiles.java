@@ -20,6 +20,10 @@ final class OutdatedFiles implements InputGate.Refresh {
     private final Runnable wake;
     private final SequencedSet<Integer> waiting = new LinkedHashSet<>();
     private final SequencedSet<Integer> round = new LinkedHashSet<>();
+
+    /** The file that the agent is refreshing, or 0. */
+    private int current;
+
     private long waitingSince;
     private long roundSince;
     private boolean inRound;
@@ -76,6 +80,13 @@ final class OutdatedFiles implements InputGate.Refresh {
         }
     }
 
+    /** The guest has written pages back, which is progress if the agent is waiting for that. */
+    synchronized void wroteBack(int id) {
+        if (id == current) {
+            awaited = false;
+        }
+    }
+
     /** The guest's mount has ended. */
     synchronized void clear() {
         waiting.clear();
@@ -119,6 +130,7 @@ final class OutdatedFiles implements InputGate.Refresh {
                 inRound = !round.isEmpty();
             }
             id = inRound ? round.removeFirst() : 0;
+            current = id;
         }
         if (ended) {
             gate.refreshed();

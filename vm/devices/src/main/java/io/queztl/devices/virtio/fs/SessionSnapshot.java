@@ -94,7 +94,8 @@ final class SessionSnapshot {
             boolean filling,
             List<VirtioFsState.Waiter> waiting,
             VirtioFsState.@Nullable Held agent,
-            List<VirtioFsState.Held> withheld) {
+            List<VirtioFsState.Held> withheld,
+            @Nullable List<VirtioFsState.Unlock> unlocks) {
         s.locator.locateDisplaced();
         OpenNodes open = OpenNodes.of(s);
         Set<Integer> saved = new HashSet<>(open.named);
@@ -124,7 +125,8 @@ final class SessionSnapshot {
                             h.flock,
                             status != null && status.type() == FileStatus.REGULAR
                                     ? status.size()
-                                    : 0));
+                                    : 0,
+                            h.mapping));
         }
         return new VirtioFsState(
                 common,
@@ -139,7 +141,8 @@ final class SessionSnapshot {
                 s.flags,
                 agent,
                 withheld,
-                s.delegations.state());
+                s.delegations.state(),
+                unlocks);
     }
 
     private static VirtioFsState.@Nullable Folder folder(FuseSession s) {
@@ -189,6 +192,12 @@ final class SessionSnapshot {
             }
         }
         s.handles.all().forEach(s.openFiles::reopened);
+        for (VirtioFsState.File file : state.files()) {
+            Handle handle = s.handles.get(file.handle());
+            if (handle.target != null) {
+                s.mappings.add(handle, Math.min(file.mapping(), Mappings.WRITES));
+            }
+        }
         for (VirtioFsState.Delegation each :
                 Objects.requireNonNullElse(
                         state.delegations(), List.<VirtioFsState.Delegation>of())) {

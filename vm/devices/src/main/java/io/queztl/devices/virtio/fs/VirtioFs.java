@@ -17,6 +17,7 @@ import io.queztl.devices.virtio.Virtqueue;
 import io.queztl.devices.virtio.VirtqueueState;
 import io.queztl.devices.virtio.fs.FuseServer.Served;
 import io.queztl.devices.virtio.fs.VirtioFsState.Held;
+import io.queztl.devices.virtio.fs.VirtioFsState.Unlock;
 import io.queztl.devices.virtio.fs.VirtioFsState.Waiter;
 import io.queztl.images.disk.ScatterList;
 import io.queztl.machine.memory.GuestMemory;
@@ -48,6 +49,12 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
 
     /** PCI class: other mass storage controller. */
     public static final int PCI_CLASS = 0x01_8000;
+
+    /**
+     * The {@code ioctl} by which a patched kernel announces a shared mapping of a file. Its
+     * argument is the mapping's {@code vm_flags}. The result 1 asks it to drop the file's pages.
+     */
+    public static final int MAPPED = 'Q' << 8 | 0xf1;
 
     static final int QUEUE_SIZE = 1024;
 
@@ -120,7 +127,7 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
         poller = new ChangePoller(name, server, this::wakeAgent);
         withheld = new WithheldReplies(gate);
         gate.onRefreshed(() -> {
-            if (!withheld.isEmpty()) {
+            if (!withheld.isEmpty() || !server.unlocks.isEmpty()) {
                 kickRequests();
             }
         });
@@ -268,6 +275,8 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
             if (result == Served.AWAITS_CHANGE) {
                 poller.start();
                 endAgentsWait(queue, ring); // A round may have been requested meanwhile.
+            } else {
+                retry.schedule();
             }
             return;
         }
@@ -289,6 +298,12 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
         if (!withheld.isEmpty()) {
             if (withheld.release(queue - REQUESTS, ring, chain)) {
                 completeAtOnce(queue, ring);
+            }
+            retry.schedule();
+        }
+        if (!server.unlocks.isEmpty()) {
+            while (server.unlocks.takeDue(queue - REQUESTS) instanceof Unlock unlock) {
+                deliver(queue, ring, server.resume(unlock, chain, list));
             }
             retry.schedule();
         }
@@ -362,6 +377,7 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
     protected void queueReset(int queue) {
         server.locks.waiters.removeIf(waiter -> waiter.queue() == queue - REQUESTS);
         withheld.drop(queue - REQUESTS);
+        server.unlocks.drop(queue - REQUESTS);
         if (server.refresh.waiter() instanceof Held waiter && waiter.queue() == queue - REQUESTS) {
             server.refresh.setWaiter(null);
         }
@@ -372,6 +388,7 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
         server.locks.waiters.clear();
         server.refresh.setWaiter(null);
         withheld.restore(List.of());
+        server.unlocks.restore(List.of());
         server.reset();
     }
 
@@ -387,7 +404,8 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
                         share.filling() || !server.mounted,
                         List.copyOf(server.locks.waiters),
                         server.refresh.waiter(),
-                        withheld.state());
+                        withheld.state(),
+                        server.unlocks.state());
             } finally {
                 serving.unlock();
             }
@@ -428,7 +446,10 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
             throw new IllegalArgumentException("the saved lock requests are invalid");
         }
         List<Held> replies = Objects.requireNonNullElse(state.withheld(), List.of());
+        List<Unlock> unlocks = Objects.requireNonNullElse(state.unlocks(), List.of());
         if (replies.size() > WithheldReplies.MOST
+                || unlocks.size() > DeferredUnlocks.MOST
+                || !unlocks.stream().allMatch(this::isValid)
                 || !replies.stream().allMatch(held -> isRequestQueue(held.queue()))
                 || state.agent() instanceof Held agent && !isRequestQueue(agent.queue())) {
             throw new IllegalArgumentException("the saved pending requests are invalid");
@@ -447,6 +468,7 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
             server.locks.waiters.addAll(state.waiting());
             server.refresh.setWaiter(state.agent());
             withheld.restore(replies);
+            server.unlocks.restore(unlocks);
             if (state.agent() != null) {
                 poller.start();
             }
@@ -456,6 +478,10 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
 
     private boolean isValid(Waiter waiter) {
         return FuseLocks.isValid(waiter.lock()) && isRequestQueue(waiter.queue());
+    }
+
+    private boolean isValid(Unlock unlock) {
+        return DeferredUnlocks.isValid(unlock) && isRequestQueue(unlock.queue());
     }
 
     private boolean isRequestQueue(int index) {

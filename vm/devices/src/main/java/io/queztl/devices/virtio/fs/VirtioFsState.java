@@ -24,6 +24,7 @@ import org.jspecify.annotations.Nullable;
  * @param agent its agent's request that waits for outdated files, or null
  * @param withheld its requests whose replies wait for that agent, oldest first
  * @param delegations null in the state of an earlier version
+ * @param unlocks its requests that give up a lock and wait for that agent, oldest first; or null
  */
 public record VirtioFsState(
         VirtioDeviceState common,
@@ -38,7 +39,17 @@ public record VirtioFsState(
         int flags,
         @Nullable Held agent,
         @Nullable List<Held> withheld,
-        @Nullable List<Delegation> delegations) {
+        @Nullable List<Delegation> delegations,
+        @Nullable List<Unlock> unlocks) {
+    /**
+     * A request that is yet to be served.
+     *
+     * @param queue the index of its queue among the request queues
+     * @param unique the guest's number of the request
+     * @param arguments what follows its header, a byte in each character
+     */
+    public record Unlock(HeldChain chain, int queue, long unique, int opcode, String arguments) {}
+
     /**
      * A name that the guest may use without asking, with the node IDs of its file and its
      * directory.
@@ -91,8 +102,9 @@ public record VirtioFsState(
      * @param access the access mode of {@code open(2)}
      * @param flock F_RDLCK, F_WRLCK or F_UNLCK, for its {@code flock} lock
      * @param size the length of a regular file
+     * @param mapping 1 if it has a shared mapping, and 2 if that is writable; else 0
      */
-    public record File(long handle, int node, int access, int flock, long size) {}
+    public record File(long handle, int node, int access, int flock, long size, int mapping) {}
 
     /**
      * A request that waits for a lock.

@@ -3,6 +3,7 @@ package io.queztl.devices.virtio.fs9p;
 import static io.queztl.devices.share.Errno.*;
 import static io.queztl.devices.virtio.fs9p.NinePLayout.*;
 
+import io.queztl.devices.share.LinkOwners.Link;
 import io.queztl.devices.share.Notes;
 import io.queztl.devices.share.ShareException;
 import io.queztl.devices.virtio.fs9p.Fids.Fid;
@@ -109,6 +110,9 @@ final class NinePNames {
                 Entry target = fids.find(to)) {
             String old = fids.tree().name(from.node);
             in(target, () -> directory.link(old, target, name));
+            session.share
+                    .links()
+                    .replaced(target, name, null, session.share.links().at(directory, old));
         }
     }
 
@@ -132,7 +136,10 @@ final class NinePNames {
         session.share.checkWritable();
         try (Entry directory = fids.find(from);
                 Entry target = fids.find(to)) {
-            in(directory, () -> in(target, () -> directory.rename(name, target, newName)));
+            Runnable rename = () -> in(target, () -> directory.rename(name, target, newName));
+            session.share
+                    .links()
+                    .rename(directory, name, target, newName, () -> in(directory, rename));
         }
         fids.tree().renamed(from, name, to, newName);
     }
@@ -147,7 +154,9 @@ final class NinePNames {
 
     private void unlink(int parent, String name, boolean directory) {
         try (Entry entry = fids.find(parent)) {
+            Link link = session.share.links().at(entry, name);
             in(entry, () -> entry.unlink(name, directory));
+            session.share.links().replaced(entry, name, link, null);
         }
         fids.tree().removed(parent, name);
     }

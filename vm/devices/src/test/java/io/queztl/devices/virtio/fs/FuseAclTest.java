@@ -13,6 +13,7 @@ import io.queztl.linux.HostFolder;
 import io.queztl.linux.HostFolder.Entry;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -30,7 +31,7 @@ class FuseAclTest extends FuseFixture {
 
     @BeforeEach
     void mount() throws Exception {
-        ok(INIT, 0, MAJOR, MINOR, 0, -1);
+        ok(INIT, 0, MAJOR, MINOR, 0, -1, 0);
     }
 
     /** A list with a mode's permissions, that lets user 33 do everything and the group read. */
@@ -81,6 +82,23 @@ class FuseAclTest extends FuseFixture {
             assertThat(Notes.attributesOfCopy(root, root.status()))
                     .containsOnlyKeys(
                             "user.queztl.guest." + ACCESS, "user.queztl.guest." + DEFAULT);
+        }
+    }
+
+    @Test
+    void aclOfTheHost_isInherited_changedByTheGuest_andPartOfACopy() throws Exception {
+        try (Entry root = share(false, false).folder().find("")) {
+            root.attribute(DEFAULT, new String(acl(0770), StandardCharsets.ISO_8859_1));
+            long file = ok(CREATE, ROOT_ID, O_RDWR, 0666, 022, 0, "new").getLong();
+            assertThat(get(file, ACCESS)).isEqualTo(acl(0660));
+
+            assertThat(set(ROOT_ID, DEFAULT, acl(0700))).isZero();
+            String changed = new String(acl(0700), StandardCharsets.ISO_8859_1);
+            assertThat(root.attribute(DEFAULT)).isEqualTo(changed);
+            assertThat(Notes.attributesOfCopy(root, root.status()))
+                    .containsEntry("user.queztl.guest." + DEFAULT, changed);
+            ok(REMOVEXATTR, ROOT_ID, DEFAULT);
+            assertThat(root.attribute(DEFAULT)).isNull();
         }
     }
 

@@ -121,10 +121,11 @@ class FuseConfinementTest extends FuseFixture {
                         0,
                         null,
                         null,
+                        null,
                         null));
         assertThat(readOnly.writable()).isFalse();
         assertThat(fs.state().files())
-                .containsExactly(new VirtioFsState.File(handle, 0, O_RDWR, F_UNLCK, 0));
+                .containsExactly(new VirtioFsState.File(handle, 0, O_RDWR, F_UNLCK, 0, 0));
         List<VirtioFsState.Node> out =
                 List.of(new VirtioFsState.Node(2, "../outside", 040000, 1, 0, 0));
         assertThatThrownBy(() ->
@@ -140,6 +141,7 @@ class FuseConfinementTest extends FuseFixture {
                                         null,
                                         false,
                                         0,
+                                        null,
                                         null,
                                         null,
                                         null)))

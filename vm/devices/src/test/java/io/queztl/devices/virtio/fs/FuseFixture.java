@@ -138,6 +138,11 @@ abstract class FuseFixture extends VirtioDeviceFixture {
         return StandardCharsets.ISO_8859_1.decode(ok(READ, 0, handle, 0L, 100)).toString();
     }
 
+    /** Announces a writable shared mapping, and returns the result. */
+    final int map(long handle) throws Exception {
+        return ok(IOCTL, 0, handle, 0, VirtioFs.MAPPED, 0xfbL, 0, 0).getInt();
+    }
+
     /** The errno of SETLK. */
     final int lock(long handle, long owner, int type, long start, long end) throws Exception {
         return errno(SETLK, 0, handle, owner, start, end, type, (int) owner, 0);

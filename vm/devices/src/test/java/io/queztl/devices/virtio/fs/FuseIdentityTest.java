@@ -59,6 +59,7 @@ class FuseIdentityTest extends FuseFixture {
                         s.flags(),
                         null,
                         null,
+                        null,
                         null));
     }
 

@@ -10,6 +10,7 @@ import io.queztl.linux.FileStatus;
 import io.queztl.linux.HostFolder;
 import io.queztl.linux.HostFolder.Entry;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 
@@ -79,6 +80,58 @@ class FuseOwnersTest extends FuseFixture {
                 assertThat(after.modifiedNanos()).isEqualTo(before.modifiedNanos());
             }
         }
+    }
+
+    private void makeLink(long directory, String name, int user) throws Exception {
+        long link = ok(FuseLayout.SYMLINK, directory, name, "target").getLong();
+        ok(FuseLayout.SETATTR, link, FuseLayout.SET_USER, new byte[72], user, 0, 0);
+    }
+
+    /**
+     * The next VM finds the link as in a copy of the folder, which has only the directories'
+     * attributes.
+     */
+    private int ownerInCopy(String path) throws Exception {
+        Files.delete(shared.resolve(path));
+        Files.createSymbolicLink(shared.resolve(path), Path.of("target"));
+        Share next = share(true, false);
+        try (Entry link = next.folder().find(path)) {
+            return next.notes().of(link, link.status()).user();
+        }
+    }
+
+    @Test
+    void ownersOfLinks_followTheirNames_andAreStoredInTheirDirectories() throws Exception {
+        long sub = ok(FuseLayout.MKDIR, FuseLayout.ROOT_ID, 0777, 0, "sub").getLong();
+        for (int user = 1; user <= 4; user++) {
+            makeLink(FuseLayout.ROOT_ID, "l" + user, user);
+        }
+        ok(FuseLayout.RENAME, FuseLayout.ROOT_ID, sub, "l1", "moved");
+        ok(FuseLayout.RENAME2, FuseLayout.ROOT_ID, 1L, 2L, "l2", "l3");
+        ok(FuseLayout.LINK, sub, lookUp("l4"), "linked");
+        ok(FuseLayout.UNLINK, FuseLayout.ROOT_ID, "l4");
+        assertThat(ownerInCopy("sub/moved")).isEqualTo(1);
+        assertThat(ownerInCopy("l2")).isEqualTo(3);
+        assertThat(ownerInCopy("l3")).isEqualTo(2);
+        assertThat(ownerInCopy("sub/linked")).isEqualTo(4);
+        for (String gone : new String[] {"l1", "l4"}) {
+            Files.createFile(shared.resolve(gone));
+            assertThat(ownerInCopy(gone)).isZero();
+        }
+    }
+
+    @Test
+    void directoryWithTooManyLinks_dropsThoseThatAreGone_andThenWarns() throws Exception {
+        makeLink(FuseLayout.ROOT_ID, "gone", 7);
+        Files.delete(shared.resolve("gone"));
+        for (int i = 0; i < 510; i++) {
+            makeLink(FuseLayout.ROOT_ID, "l" + i, 7);
+        }
+        assertThat(warnings).isEmpty();
+        makeLink(FuseLayout.ROOT_ID, "last", 7);
+        assertThat(owner(lookUp("last"))).isEqualTo(7);
+        assertThat(warnings).singleElement().asString().contains("too many symbolic links");
+        assertThat(ownerInCopy("l509")).isEqualTo(7);
     }
 
     @Test

@@ -6,6 +6,9 @@ import static io.queztl.devices.virtio.fs.FuseLayout.*;
 import static java.nio.file.StandardOpenOption.APPEND;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.linux.FileLocks;
+import io.queztl.linux.HostFolder.Entry;
+import io.queztl.linux.HostFolder.OpenFile;
 import io.queztl.testkit.virtio.VirtqueueDriver.Buffer;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -56,7 +59,7 @@ class FuseRefreshTest extends FuseFixture {
 
     private void agentWaits() throws Exception {
         submit(WAITER, next());
-        ok(READ, node, ok(OPEN, node, 0, 0).getLong(), 0L, 1);
+        ok(READ, node, ok(OPEN, node, 0, 0).getLong(), 0L, 1, 0);
     }
 
     private void assertRefreshed(long size) throws Exception {
@@ -99,6 +102,29 @@ class FuseRefreshTest extends FuseFixture {
         fs.restore(state);
         fs.resume();
         assertThat(await(1).id()).isEqualTo(lookup);
+    }
+
+    @Test
+    void unlock_followsTheWriteBackOfMappings_alsoAfterARestore() throws Exception {
+        long handle = open("file");
+        ok(SETLK, 0, handle, 1L, 0L, ALL, F_WRLCK, 0, LOCK_FLOCK);
+        map(handle);
+        agentWaits();
+        byte[] unlock = message(SETLK, 0, handle, 1L, 0L, ALL, F_UNLCK, 0, LOCK_FLOCK);
+        int id = submit(WAITER + 1024, unlock);
+        assertThat(awaitWaiter()).isEqualTo(ENOENT);
+        VirtioFs fs = (VirtioFs) device;
+        VirtioFsState state = fs.state();
+        assertThat(state.unlocks()).hasSize(1);
+        assertThat(state.files().getFirst().mapping()).isEqualTo(Mappings.WRITES);
+        try (Entry entry = share(false, false).folder().find("file");
+                OpenFile host = entry.open(0)) {
+            assertThat(FileLocks.flock(host, FileLocks.Kind.READ)).isFalse();
+            fs.restore(state);
+            fs.resume();
+            assertThat(await(1).id()).isEqualTo(id);
+            assertThat(FileLocks.flock(host, FileLocks.Kind.READ)).isTrue();
+        }
     }
 
     @Test
