@@ -67,8 +67,8 @@ class FirstBootArchiveTest {
                 .isEqualTo(
                         """
                         /mnt/it's
-                        -t|virtiofs|-o|nosuid,nodev|it's|/mnt/it's|
-                        -o|remount,bind,nosuid,nodev,ro|/mnt/it's|/mnt/it's|
+                        -t|virtiofs|it's|/mnt/it's|
+                        -o|remount,bind,ro|/mnt/it's|/mnt/it's|
                         """);
         assertThat(shell.waitFor()).isZero();
     }
