@@ -22,6 +22,7 @@ public final class PciConfigSpace {
     public static final int CLASS = 0x09;
     public static final int CACHE_LINE_SIZE = 0x0c;
     public static final int HEADER_TYPE = 0x0e;
+    public static final int HEADER_MULTIFUNCTION = 0x80;
     public static final int BAR0 = 0x10;
     public static final int SUBSYSTEM_VENDOR = 0x2c;
     public static final int SUBSYSTEM = 0x2e;

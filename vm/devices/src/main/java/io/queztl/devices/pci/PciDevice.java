@@ -224,6 +224,13 @@ public final class PciDevice implements Snapshottable<PciDeviceState> {
         }
     }
 
+    /** Makes a scan of the bus look for further functions in its slot. */
+    void setMultifunction() {
+        synchronized (lock) {
+            config.set(PciConfigSpace.HEADER_TYPE, 1, PciConfigSpace.HEADER_MULTIFUNCTION);
+        }
+    }
+
     /** True while the guest allows the device to reach memory. */
     public boolean busMaster() {
         synchronized (lock) {

@@ -34,7 +34,6 @@ public final class PciHostBridge implements Snapshottable<PciHostBridgeState> {
     private static final int ICH9_ISA = 0x2918;
     private static final int CLASS_HOST = 0x060000;
     private static final int CLASS_ISA = 0x060100;
-    private static final int HEADER_MULTIFUNCTION = 0x80;
 
     /** PCIEXBAR of the memory controller: where ECAM is; bit 0 on, 2:1 give its size. */
     private static final int PCIEXBAR = 0x60;
@@ -119,7 +118,7 @@ public final class PciHostBridge implements Snapshottable<PciHostBridgeState> {
         }
         host = new PciDevice(memory, mmio, ports, (a, d) -> {}, IrqLine.NONE);
         PciConfigSpace bridge = new PciConfigSpace(INTEL, ICH9_ISA, CLASS_ISA, 2);
-        bridge.set(PciConfigSpace.HEADER_TYPE, 1, HEADER_MULTIFUNCTION);
+        bridge.set(PciConfigSpace.HEADER_TYPE, 1, PciConfigSpace.HEADER_MULTIFUNCTION);
         bridge.set(PIRQ_A, 4, UNROUTED);
         bridge.set(PIRQ_E, 4, UNROUTED);
         bridge.writable(PIRQ_A, 4, 0x8f8f8f8f);
@@ -147,6 +146,9 @@ public final class PciHostBridge implements Snapshottable<PciHostBridgeState> {
         }
         if (!functions.compareAndSet(slot << 3 | function, null, device)) {
             throw new IllegalArgumentException("PCI slot %d.%d is taken".formatted(slot, function));
+        }
+        if (function > 0 && device(slot, 0) instanceof PciDevice first) {
+            first.setMultifunction();
         }
     }
 

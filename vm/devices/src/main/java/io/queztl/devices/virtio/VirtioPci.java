@@ -60,7 +60,7 @@ public final class VirtioPci implements BusDevice, Snapshottable<VirtioPciState>
     private final VirtioDevice device;
     private final DeviceControl control;
     private final PciDevice pci;
-    private final Msix msix;
+    private final @Nullable Msix msix;
     private final int pciWindow;
     private final Object lock = new Object();
     private final int[] queueVectors;
@@ -75,7 +75,7 @@ public final class VirtioPci implements BusDevice, Snapshottable<VirtioPciState>
      * @param classCode PCI class, 24 bits
      * @param mmio where its memory appears
      * @param ports the I/O ports, of which it has none
-     * @param messages takes MSI-X interrupts
+     * @param messages takes MSI-X interrupts; null for a function that has only its pin
      * @param pin the wire of INTA#
      */
     public VirtioPci(
@@ -83,16 +83,16 @@ public final class VirtioPci implements BusDevice, Snapshottable<VirtioPciState>
             int classCode,
             Bus mmio,
             Bus ports,
-            MsiSink messages,
+            @Nullable MsiSink messages,
             IrqLine pin) {
         this.device = device;
         control = device.control();
         PciConfigSpace config =
                 new PciConfigSpace(VENDOR, FIRST_DEVICE + device.deviceId(), classCode, 1);
         config.subsystem(VENDOR, SUBSYSTEM);
-        pci = new PciDevice(config, mmio, ports, messages, pin);
+        pci = new PciDevice(config, mmio, ports, messages == null ? (_, _) -> {} : messages, pin);
         pci.addBar(BAR, BarKind.MEMORY_64, BAR_BYTES, this);
-        msix = pci.addMsix(control.queueCount() + 1, MSIX_BAR);
+        msix = messages == null ? null : pci.addMsix(control.queueCount() + 1, MSIX_BAR);
         queueVectors = new int[control.queueCount()];
         Arrays.fill(queueVectors, NO_VECTOR);
         addCapability(config, CFG_COMMON, CAPABILITY_LENGTH, COMMON, 64);
@@ -299,7 +299,7 @@ public final class VirtioPci implements BusDevice, Snapshottable<VirtioPciState>
 
     private int validVector(long value) {
         int vector = (int) value & 0xffff;
-        return vector < msix.vectors() ? vector : NO_VECTOR;
+        return msix != null && vector < msix.vectors() ? vector : NO_VECTOR;
     }
 
     // ---- access to the BAR through configuration space (4.1.4.9)
@@ -346,7 +346,7 @@ public final class VirtioPci implements BusDevice, Snapshottable<VirtioPciState>
         }
 
         private void raise(int vector, int cause) {
-            if (msix.enabled()) {
+            if (msix != null && msix.enabled()) {
                 if (vector != NO_VECTOR) {
                     msix.raise(vector);
                 }

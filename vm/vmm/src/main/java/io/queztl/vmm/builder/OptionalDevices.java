@@ -80,6 +80,7 @@ final class OptionalDevices {
      * @throws VmException if the host cannot give what one of them needs
      */
     void add(@Nullable SavedMachine saved) {
+        slots.expect(countPciDevices(board.config));
         for (DeviceConfig device : board.config.devices()) {
             switch (device) {
                 case DiskConfig disk -> disks.add(disk);
@@ -99,6 +100,21 @@ final class OptionalDevices {
             }
         }
         consoles.addPorts();
+    }
+
+    private static int countPciDevices(VmConfig config) {
+        int count = config.devices(PortConfig.class).isEmpty() ? 0 : 1;
+        for (DeviceConfig device : config.devices()) {
+            count +=
+                    switch (device) {
+                        case DiskConfig _, NetConfig _, ConsoleConfig _, AgentConfig _ -> 1;
+                        case ShareConfig _, VsockConfig _, VfioConfig _, BalloonConfig _ -> 1;
+                        case GpuConfig _ -> config.devices(VsockConfig.class).isEmpty() ? 1 : 0;
+                        case DisplayConfig _ -> 3; // with a keyboard and a tablet
+                        case PortConfig _, WatchdogConfig _, PanicConfig _ -> 0;
+                    };
+        }
+        return count;
     }
 
     Disks disks() {

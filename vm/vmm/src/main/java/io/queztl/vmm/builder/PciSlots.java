@@ -6,6 +6,7 @@ import io.queztl.devices.vfio.AssignedDevice;
 import io.queztl.devices.vfio.HostDevice;
 import io.queztl.devices.virtio.VirtioDevice;
 import io.queztl.devices.virtio.VirtioPci;
+import io.queztl.machine.irq.MsiSink;
 import io.queztl.machine.state.Snapshottable;
 import io.queztl.vmm.config.PciSlot;
 import io.queztl.vmm.config.VmException;
@@ -16,8 +17,19 @@ import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** Plugs devices into bus 0, slot after slot, and gives them addresses as firmware does. */
+/**
+ * Plugs devices into bus 0, slot after slot, and gives them addresses as firmware does. Where the
+ * slots would not suffice, shared folders take all eight functions of theirs.
+ */
 final class PciSlots implements StandardDevices.Slots {
+    private static final int FUNCTIONS = 8;
+
+    /**
+     * Further shared folders have no MSI-X. Linux has some 200 vectors for each CPU, and gives up a
+     * device for which none is left.
+     */
+    private static final int SHARES_WITH_MESSAGES = 32;
+
     private final Board board;
     private final PciHostBridge bridge;
     private int next = Layout.PCI_FIRST_SLOT;
@@ -30,7 +42,13 @@ final class PciSlots implements StandardDevices.Slots {
     /** Whether the machine has been built. A new device is then hidden until {@link #reveal}. */
     private boolean complete;
 
-    private record Occupant(int slot, VirtioPci function, Closer closer) {}
+    /** Whether shared folders are packed into slots. */
+    private boolean packed;
+
+    private int shares;
+    private @Nullable Occupant lastShare;
+
+    private record Occupant(int slot, int number, VirtioPci function, Closer closer) {}
 
     PciSlots(Board board, PciHostBridge bridge, @Nullable List<PciSlot> given) {
         this.given = given;
@@ -51,16 +69,51 @@ final class PciSlots implements StandardDevices.Slots {
     /** Adds a device, which {@code closer} closes. */
     <D extends VirtioDevice & Snapshottable<?>> D add(D device, int classCode, Closer closer) {
         closer.add(device);
-        int slot = complete ? free() : given == null ? take() : take(given, device.name());
+        return plug(device, classCode, closer, slotFor(device), 0, board.apics);
+    }
+
+    /** So many devices are about to be added. Machines whose devices fit keep their layout. */
+    void expect(int devices) {
+        packed = next + devices - 1 > Layout.PCI_LAST_SLOT;
+    }
+
+    /** Adds the device of a shared folder. */
+    <D extends VirtioDevice & Snapshottable<?>> void addShare(D device, int classCode) {
+        board.closer.add(device);
+        MsiSink messages = ++shares <= SHARES_WITH_MESSAGES ? board.apics : null;
+        if (lastShare instanceof Occupant last && joins(device, last)) {
+            plug(device, classCode, board.closer, last.slot, last.number + 1, messages);
+        } else {
+            plug(device, classCode, board.closer, slotFor(device), 0, messages);
+        }
+        lastShare = occupant(device);
+    }
+
+    private boolean joins(VirtioDevice device, Occupant last) {
+        return last.number < FUNCTIONS - 1
+                && (given == null ? packed : given.contains(new PciSlot(device.name(), last.slot)));
+    }
+
+    private int slotFor(VirtioDevice device) {
+        return complete ? free() : given == null ? take() : take(given, device.name());
+    }
+
+    private <D extends VirtioDevice & Snapshottable<?>> D plug(
+            D device,
+            int classCode,
+            Closer closer,
+            int slot,
+            int number,
+            @Nullable MsiSink messages) {
         VirtioPci function =
                 new VirtioPci(
                         device,
                         classCode,
                         board.mmio,
                         board.ports,
-                        board.apics,
+                        messages,
                         board.irqs.line(Layout.pciGsi(slot, 0)));
-        occupants.put(device.name(), new Occupant(slot, function, closer));
+        occupants.put(device.name(), new Occupant(slot, number, function, closer));
         if (!complete) {
             reveal(device);
         }
@@ -111,7 +164,7 @@ final class PciSlots implements StandardDevices.Slots {
     private static VmException full() {
         return new VmException(
                 VmException.Code.CONFIGURATION,
-                "a VM can have at most %d PCI devices; remove some."
+                "a VM has %d PCI slots, each for one device or eight shared folders; remove some."
                         .formatted(Layout.PCI_LAST_SLOT - Layout.PCI_FIRST_SLOT + 1));
     }
 
@@ -171,7 +224,8 @@ final class PciSlots implements StandardDevices.Slots {
 
     /** Lets the guest see a device. */
     void reveal(VirtioDevice device) {
-        bridge.add(slot(device), 0, occupant(device).function.pci());
+        Occupant occupant = occupant(device);
+        bridge.add(occupant.slot, occupant.number, occupant.function.pci());
     }
 
     /** Hides all devices from the guest, or shows them again. */

@@ -49,7 +49,7 @@ final class SharedFolders {
                                 ? has(saved, name)
                                 : config.protocol() == ShareConfig.Protocol.VIRTIOFS;
         if (virtiofs) {
-            slots.add(
+            slots.addShare(
                     new VirtioFs(
                             name,
                             board.memory,
@@ -59,7 +59,7 @@ final class SharedFolders {
                             board.inputGate),
                     VirtioFs.PCI_CLASS);
         } else {
-            slots.add(
+            slots.addShare(
                     new Virtio9p("share-" + config.tag(), board.memory, share, config.tag()),
                     Virtio9p.PCI_CLASS);
         }
