@@ -1,7 +1,8 @@
 /*
  * Performs one file operation for each line of its input, and prints the result. A line is an
  * operation and two words. A path that begins with '/' is below the folder where the program
- * started, and any other below its working directory. It keeps one file open and mapped.
+ * started, and any other below its working directory. It keeps one file open and mapped for
+ * reading, one mapped for writing, and one that it may have locked.
  */
 #define _GNU_SOURCE
 #include <dirent.h>
@@ -10,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
@@ -19,6 +21,11 @@
 static char text[4096];
 static int kept = -1, scratch, pipes[2];
 static char *mapped;
+
+/* Not a whole number of pages. A counter comes first. */
+#define SHARED_BYTES 10000
+static int shared_file = -1, locked_file = -1;
+static unsigned char *shared;
 
 static int describe(int file) {
     struct stat status;
@@ -104,7 +111,113 @@ static int describe_acls(const char *path) {
     return 0;
 }
 
+/* A large number makes the mapping writable only afterwards. */
+static int map_shared(const char *path, int n) {
+    if (shared) munmap(shared, SHARED_BYTES);
+    closing(shared_file, 0);
+    shared_file = open(path, O_RDWR | O_CREAT, 0666);
+    if (shared_file < 0 || ftruncate(shared_file, SHARED_BYTES) < 0) return -1;
+    shared = mmap(0, SHARED_BYTES, n < 5000 ? PROT_READ | PROT_WRITE : PROT_READ, MAP_SHARED, shared_file, 0);
+    if (shared == MAP_FAILED) return -1;
+    (void) *(volatile unsigned char *) shared;
+    return n < 5000 ? 0 : mprotect(shared, SHARED_BYTES, PROT_READ | PROT_WRITE);
+}
+
+/* Changes every third byte of a range, so that three processes need no lock. */
+static int store(int offset, int n, int by_mapping) {
+    unsigned char byte = n % 4;
+    for (int at = offset; at < SHARED_BYTES && at <= offset + n % 40; at += 3) {
+        if (by_mapping) shared[at] = byte;
+        else if (pwrite(shared_file, &byte, 1, at) < 0) return -1;
+    }
+    return 0;
+}
+
+static int sum(void) {
+    unsigned hash = 0;
+    for (int at = 0; at < SHARED_BYTES; at++) hash = hash * 31 + shared[at];
+    return sprintf(text, "%x", hash);
+}
+
+/* Adds to the counter under a lock: of flock, or for an odd n of fcntl. It ends by an unlock or a close. */
+static int add(const char *path, int n, int times) {
+    int count = 0;
+    while (times--) {
+        int file = open(path, O_RDWR | O_CREAT, 0666), by_range = file >= 0 && n % 2;
+        if (file < 0) file = open(path, O_RDONLY);
+        if (by_range ? lockf(file, F_LOCK, 0) : flock(file, LOCK_EX)) return closing(file, -1);
+        count = ++*(volatile int *) shared;
+        if (n / 2 % 2 && (by_range ? lockf(file, F_ULOCK, 0) : flock(file, LOCK_UN))) return closing(file, -1);
+        if (n / 2 % 2 && count % 2) usleep(1000);
+        close(file);
+    }
+    return count;
+}
+
+static int try_lock(const char *path, int n) {
+    if (locked_file < 0 || n % 4 == 3) {
+        closing(locked_file, 0);
+        locked_file = open(path, O_RDONLY);
+    }
+    return flock(locked_file, (n % 3 == 0 ? LOCK_EX : n % 3 == 1 ? LOCK_SH : LOCK_UN) | LOCK_NB);
+}
+
+/* Appends lines of one letter, with one write each. */
+static int append_lines(const char *path, int n) {
+    static char line[10000];
+    int file = open(path, (n % 2 ? O_WRONLY : O_RDWR) | O_CREAT | O_APPEND, 0666);
+    memset(line, 'a' + n % 26, n);
+    line[n] = '\n';
+    for (int i = 0; i < 100; i++) {
+        if (write(file, line, n + 1) != n + 1) return closing(file, -1);
+        usleep(100);
+    }
+    return closing(file, 0);
+}
+
+static int count_whole_lines(const char *path) {
+    static char line[1 << 16];
+    int count = 0;
+    FILE *file = fopen(path, "r");
+    if (!file) return -1;
+    while (fgets(line, sizeof line, file)) {
+        size_t n = strlen(line) - 1;
+        count += strspn(line, (char[]) {'a' + n % 26, 0}) == n;
+    }
+    fclose(file);
+    return count;
+}
+
+static int set_capability(const char *path, unsigned n) {
+    unsigned capabilities[] = {0x02000001, n, 0, 0, 0};
+    return lsetxattr(path, "security.capability", capabilities, sizeof capabilities, 0);
+}
+
+static int describe_owner(const char *path) {
+    struct stat status;
+    unsigned capabilities[6] = {0};
+    if (lstat(path, &status) < 0) return -1;
+    lgetxattr(path, "security.capability", capabilities, sizeof capabilities);
+    return sprintf(text, "%o %d:%d %x", status.st_mode, status.st_uid, status.st_gid, capabilities[1]);
+}
+
 static int perform(const char *what, const char *path, const char *word) {
+    if (!strcmp(what, "map")) return map_shared(path, atoi(word));
+    if (!strcmp(what, "store")) return store(atoi(path), atoi(word), 1);
+    if (!strcmp(what, "store-by-write")) return store(atoi(path), atoi(word), 0);
+    if (!strcmp(what, "msync")) return msync(shared, SHARED_BYTES, MS_SYNC);
+    if (!strcmp(what, "sum")) return sum();
+    if (!strcmp(what, "add")) return add(path, atoi(word), 1);
+    if (!strcmp(what, "add-often")) return add(path, atoi(word), 10) < 0 ? -1 : 0;
+    if (!strcmp(what, "try-lock")) return try_lock(path, atoi(word));
+    if (!strcmp(what, "append-lines")) return append_lines(path, atoi(word));
+    if (!strcmp(what, "count-lines")) return count_whole_lines(path);
+    if (!strcmp(what, "symlink")) return symlink(atoi(word) % 2 ? "one" : "other", path);
+    if (!strcmp(what, "exchange")) return renameat2(AT_FDCWD, path, AT_FDCWD, word, RENAME_EXCHANGE);
+    if (!strcmp(what, "chown")) return lchown(path, atoi(word) % 3, atoi(word) / 3 % 3);
+    if (!strcmp(what, "set-id")) return chmod(path, 0755 | atoi(word) % 4 << 10);
+    if (!strcmp(what, "set-capability")) return set_capability(path, atoi(word));
+    if (!strcmp(what, "owner")) return describe_owner(path);
     if (!strcmp(what, "cd")) return chdir(path);
     if (!strcmp(what, "mkdir")) return mkdir(path, 0777);
     if (!strcmp(what, "rmdir")) return rmdir(path);

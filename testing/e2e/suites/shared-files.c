@@ -17,6 +17,8 @@
 #include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/sysmacros.h>
 #include <sys/wait.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -121,6 +123,28 @@ static void identities(void) {
     close(fifo);
 }
 
+static void special(void) {
+    struct statvfs mount;
+    char byte = 1;
+    CHECK(statvfs(".", &mount) == 0 && !(mount.f_flag & ST_NOSUID));
+    CHECK(mknod("zero", S_IFCHR | 0666, makedev(1, 5)) == 0);
+    int zero = open("zero", O_RDONLY);
+    CHECK(read(zero, &byte, 1) == 1 && byte == 0 && close(zero) == 0);
+
+    /* A file that is open for appending can be mapped. */
+    close(create("log", "a"));
+    int log = open("log", O_RDWR | O_APPEND);
+    volatile char *map = mmap(0, 2, PROT_READ | PROT_WRITE, MAP_SHARED, log, 0);
+    map[0] = 'M';
+    CHECK(write(log, "W", 1) == 1 && map[1] == 'W' && holds("log", "MW"));
+    munmap((void *) map, 2);
+
+    unsigned capabilities[] = {0x02000001, 1, 0, 0, 0};
+    CHECK(fsetxattr(log, "security.capability", capabilities, sizeof capabilities, 0) == 0);
+    CHECK(write(log, "x", 1) == 1 && fgetxattr(log, "security.capability", 0, 0) < 0);
+    close(log);
+}
+
 static int opens_as(int user, const char *name, int flags) {
     CHECK(setegid(user) == 0 && seteuid(user) == 0);
     int file = open(name, flags, 0666);
@@ -215,6 +239,7 @@ int main(int argc, char **argv) {
         mappings();
         names();
         identities();
+        special();
         acls();
         locks();
         printf("%d failures\n", failures);

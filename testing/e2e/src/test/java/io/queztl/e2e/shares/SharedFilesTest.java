@@ -3,6 +3,8 @@ package io.queztl.e2e.shares;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.queztl.e2e.shares.CooperationSteps.Call;
+import io.queztl.e2e.shares.CooperationSteps.Step;
 import io.queztl.e2e.support.GuestProgram;
 import io.queztl.e2e.support.OrdinaryUser;
 import io.queztl.e2e.support.OwnFoldersFixture;
@@ -18,6 +20,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -38,7 +41,8 @@ class SharedFilesTest extends OwnFoldersFixture {
     private static final List<String> WAYS = List.of("sendfile", "splice", "copy", "map");
 
     /**
-     * The host neither sees nor inherits ACLs, so only VMs do this, and default ACLs stay in /c.
+     * The host neither sees nor inherits the ACLs of guests, so only VMs do this, and default ACLs
+     * stay in /c.
      */
     private static final List<String> ACL_OPERATIONS =
             List.of(
@@ -175,12 +179,17 @@ class SharedFilesTest extends OwnFoldersFixture {
         answer(oracles.get(0), "write /kept " + WAYS.getLast());
         answer(oracles.get(1), "keep /kept -");
         Random random = new Random(Seeds.seed("SharedFilesTest.random"));
+        CooperationSteps together = new CooperationSteps(random);
+        compare(together.setUp(), shared, oracles);
         for (int step = 0; step < Integer.getInteger("queztl.test.steps", 1500); step++) {
             int who = random.nextInt(3);
             String line = randomOperation(random, who > 0);
             assertThat(answer(shared.get(who), line))
                     .as("step %d by process %d: %s", step, who, line)
                     .isEqualTo(answer(oracles.get(who), line));
+            if (step % 25 == 0) {
+                compare(together.next(), shared, oracles);
+            }
             if (step % 2 == 0) {
                 String change = changeOfSettledFile(random);
                 String status = "stat " + change.split(" ", -1)[1] + " -";
@@ -198,6 +207,33 @@ class SharedFilesTest extends OwnFoldersFixture {
                 }
             }
         }
+        try (Stream<Path> owned = Files.list(data.resolve("owned"))) {
+            for (Path file : owned.filter(Files::isRegularFile).toList()) {
+                assertThat((int) Files.getAttribute(file, "unix:mode") & 06000)
+                        .as("set-ID bits on the host")
+                        .isZero();
+            }
+        }
+    }
+
+    private static void compare(List<Step> steps, List<Process> shared, List<Process> oracles)
+            throws IOException {
+        for (Step step : steps) {
+            assertThat(answers(step, shared))
+                    .as("%s of %s", step, steps)
+                    .isEqualTo(answers(step, oracles));
+        }
+    }
+
+    private static List<String> answers(Step step, List<Process> processes) throws IOException {
+        for (Call call : step.calls()) {
+            processes.get(call.who()).outputWriter().append(call.line()).append('\n').flush();
+        }
+        List<String> answers = new ArrayList<>();
+        for (Call call : step.calls()) {
+            answers.add(String.valueOf(processes.get(call.who()).inputReader().readLine()));
+        }
+        return answers;
     }
 
     /** These files change so seldom that the VMs mostly have delegations of them. */
@@ -219,20 +255,27 @@ class SharedFilesTest extends OwnFoldersFixture {
         String write = "for i in $(seq 400); do echo %s >new; mv new $i; done";
         String sizes = "cd /data; stat -c %s $(seq 400) | uniq";
         assertThat(output(host("sh", "-c", write.formatted("a")))).isEmpty();
-        own.done(guest("sleep 999 <400", "-d", "--agent", "--name", "vm"));
+        // More shares than PCI slots; the last ones have no MSI-X, and fsync needs an interrupt.
+        List<String> options = new ArrayList<>(List.of("-d", "--agent", "--name", "vm"));
+        for (int i = 10; i < 44; i++) {
+            options.addAll(List.of("-v", data + ":/more/" + i));
+        }
+        own.done(guest("sleep 999 <400", options.toArray(String[]::new)));
         assertThat(
                         own.done(
                                 "exec",
                                 "vm",
                                 "sh",
                                 "-c",
-                                "until [ -e /data/1 ]; do sleep 0.1; done; " + sizes))
+                                "until [ -e /more/43/1 ]; do sleep 0.1; done; " + sizes))
                 .isEqualTo("2\n");
         own.done("snapshot", "vm", "saved");
         assertThat(output(host("sh", "-c", write.formatted("bb")))).isEmpty();
         assertThat(own.done("exec", "vm", "sh", "-c", sizes)).isEqualTo("3\n");
         own.done("restore", "-d", "--name", "restored", "saved");
         assertThat(own.done("exec", "restored", "sh", "-c", sizes)).isEqualTo("3\n");
+        assertThat(own.done("exec", "restored", "sh", "-c", "sync /more/43/1 && cat /more/43/1"))
+                .isEqualTo("bb\n");
     }
 
     /** Each change has a share of its own, since the first one suspends a share's leases. */
