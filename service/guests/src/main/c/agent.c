@@ -342,6 +342,8 @@ static int begin(int count, char **words)
     while ((file = SYS(open, "/dev/null", O_RDWR, 0)) >= 0 && file <= 2);
     if (file > 2) SYS(close, file);
     if (count == 3 && same(words[1], "-g")) return grow(words[2]);
+    if (count == 4 && same(words[1], "--attributes")) return copy_attributes(words[2], words[3], 0);
+    if (count == 4 && same(words[1], "--attributes-below")) return copy_attributes(words[2], words[3], 1);
     if (count == 2 && same(words[1], "-c")) return !set_date();
     if (count > 2 && same(words[1], "-m")) return search_memory(words + 2, count - 2);
     if (count == 2 && same(words[1], "-f")) return freeze_file_systems();

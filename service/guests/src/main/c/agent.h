@@ -122,6 +122,9 @@ int refresh_files(const char *tag);
 /* Whether a test holds for an entry of a folder whose name is a number. */
 int any_numbered(int parent, const char *path, int (*test)(int folder, const char *name));
 
+/* fill.c: of a folder itself, or of all files below it; returns the exit status. */
+int copy_attributes(const char *source, const char *target, int below);
+
 /* clock.c: false if the host's date cannot be read. */
 int set_date(void);
 

@@ -41,6 +41,27 @@ class AgentProgramTest {
         assertThat(driver).contains(source(Path.of("src/main/opencl")));
     }
 
+    @Test
+    void attributesOfAVolumesSource_areCopied() throws Exception {
+        Path from = folder.resolve("from");
+        Path to = folder.resolve("to");
+        for (Path top : List.of(from, to)) {
+            Files.createFile(Files.createDirectories(top.resolve("a/b")).resolve("file"));
+        }
+        List<String> paths = List.of("", "a", "a/b/file");
+        for (String path : paths) {
+            Files.setAttribute(from.resolve(path), "user:label", new byte[] {7});
+        }
+        for (String option : List.of("--attributes-below", "--attributes")) {
+            String[] line = {program().toString(), option, from.toString(), to.toString()};
+            assertThat(new ProcessBuilder(line).start().waitFor()).isZero();
+        }
+        for (String path : paths) {
+            assertThat(Files.getAttribute(to.resolve(path), "user:label"))
+                    .isEqualTo(new byte[] {7});
+        }
+    }
+
     private static String source(Path folder) throws Exception {
         MessageDigest digest = MessageDigest.getInstance("SHA-256");
         try (var files = Files.list(folder)) {
