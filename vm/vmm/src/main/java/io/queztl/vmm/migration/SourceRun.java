@@ -139,7 +139,7 @@ final class SourceRun {
     private void leave(SourceTransfer sending) throws IOException {
         synchronized (this) {
             watch.check();
-            sending.checkMachine();
+            sending.checkMachine(true);
             enter(Stage.LEAVING);
         }
         sending.files().release();

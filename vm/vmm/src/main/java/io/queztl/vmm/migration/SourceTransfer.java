@@ -47,7 +47,7 @@ final class SourceTransfer implements AutoCloseable {
         this.watch = watch;
         this.replies = replies;
         access = machine.migration();
-        checkMachine();
+        checkMachine(false);
         offer =
                 new MigrationOffer(
                         access.config().cpus(),
@@ -69,7 +69,7 @@ final class SourceTransfer implements AutoCloseable {
     }
 
     /** Refuses a machine whose state the target could not continue. */
-    void checkMachine() throws MigrationException {
+    void checkMachine(boolean paused) throws MigrationException {
         if (machine.ended()) {
             throw ended();
         }
@@ -77,7 +77,7 @@ final class SourceTransfer implements AutoCloseable {
             throw new MigrationException("the VM is paused by GDB; continue or detach in GDB");
         }
         for (VirtioFs share : machine.devices(VirtioFs.class)) {
-            if (share.migrationObstacle() instanceof String obstacle) {
+            if (share.migrationObstacle(paused) instanceof String obstacle) {
                 throw new MigrationException(obstacle + "; close them in the guest");
             }
         }
@@ -191,7 +191,7 @@ final class SourceTransfer implements AutoCloseable {
     private void rehearse() throws IOException, InterruptedException {
         MachineState state;
         try (MigrationAccess.Pause pause = access.pause()) {
-            checkMachine();
+            checkMachine(true);
             state = pause.state();
         }
         states.send(state, FrameType.REHEARSAL, NOTHING);
@@ -226,7 +226,7 @@ final class SourceTransfer implements AutoCloseable {
 
     /** Sends all that the target needs to be ready. */
     void sendRest(MigrationAccess.Pause pause) throws IOException {
-        checkMachine();
+        checkMachine(true);
         for (int i = 0; i < offer.disks().size(); i++) {
             if (access.disks().get(i).size() != offer.disks().get(i).size()) {
                 throw new MigrationException(

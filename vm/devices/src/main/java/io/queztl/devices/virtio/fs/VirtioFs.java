@@ -426,10 +426,16 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
         }
     }
 
-    /** Why its {@link #state} would lack data that the guest has; null if it would not. */
-    public @Nullable String migrationObstacle() {
-        if (!serving.tryLock()) {
-            return null; // The guest runs; the migration asks again when it is paused.
+    /**
+     * Why its {@link #state} would lack data that the guest has; null if it would not.
+     *
+     * @param paused whether the guest is paused; otherwise a busy device reports no obstacle
+     */
+    public @Nullable String migrationObstacle(boolean paused) {
+        if (paused) {
+            serving.lock(); // The host's changes are collected during a pause, too.
+        } else if (!serving.tryLock()) {
+            return null;
         }
         try {
             return SessionSnapshot.obstacle(server.session);

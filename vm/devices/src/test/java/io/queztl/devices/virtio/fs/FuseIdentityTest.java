@@ -196,9 +196,9 @@ class FuseIdentityTest extends FuseFixture {
             file.setLength(DeletedFiles.MAX_BYTES + 1L);
         }
         open("file");
-        assertThat(((VirtioFs) device).migrationObstacle()).isNull();
+        assertThat(((VirtioFs) device).migrationObstacle(true)).isNull();
         ok(UNLINK, ROOT_ID, "file");
-        assertThat(((VirtioFs) device).migrationObstacle()).contains("64 MiB", "'file'");
+        assertThat(((VirtioFs) device).migrationObstacle(true)).contains("64 MiB", "'file'");
         assertThat(state().deleted()).isEmpty();
         assertThat(warnings).singleElement().asString().contains("'file'", "stale");
     }

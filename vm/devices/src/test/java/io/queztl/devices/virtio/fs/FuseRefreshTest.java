@@ -15,6 +15,7 @@ import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -206,7 +207,8 @@ class FuseRefreshTest extends FuseFixture {
         assertThat(((VirtioFs) device).isWrittenBack()).isFalse();
         ok(RELEASE, node, handle);
         ((VirtioFs) device).state(); // waits for the worker
-        assertThat(((VirtioFs) device).isWrittenBack()).isTrue();
+        // It is false while the host's changes are collected.
+        Awaitility.await("the write-back").until(((VirtioFs) device)::isWrittenBack);
     }
 
     @Test
