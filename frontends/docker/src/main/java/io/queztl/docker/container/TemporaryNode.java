@@ -8,6 +8,8 @@ import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.files.WorkFolder;
+import io.queztl.base.process.ProcessText;
+import io.queztl.base.process.QueztlProgram;
 import io.queztl.linux.Log;
 import io.queztl.node.Launcher;
 import io.queztl.node.LocalNode;
@@ -19,9 +21,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 
 /** A node for the engine's own VMs. No client sees them, and they end with this process. */
 public final class TemporaryNode implements AutoCloseable {
+    private static final int EXIT_SECONDS = 30;
+
     private final Path runtime;
     private final LocalNode node;
 
@@ -74,8 +79,19 @@ public final class TemporaryNode implements AutoCloseable {
         }
     }
 
+    /** Waits for the runners, which still write to the node's folders after their VMs' end. */
     @Override
     public void close() {
+        for (ProcessHandle runner :
+                ProcessHandle.current().children().filter(this::isOwnRunner).toList()) {
+            runner.onExit().completeOnTimeout(runner, EXIT_SECONDS, TimeUnit.SECONDS).join();
+            runner.destroyForcibly();
+        }
         FileTrees.deleteQuietly(runtime);
+    }
+
+    private boolean isOwnRunner(ProcessHandle process) {
+        return runtime.toString().equals(ProcessText.environment(process).get("XDG_RUNTIME_DIR"))
+                && QueztlProgram.isRunner(process);
     }
 }

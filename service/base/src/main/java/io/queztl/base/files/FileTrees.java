@@ -34,14 +34,23 @@ public final class FileTrees {
                         @Override
                         public FileVisitResult visitFile(Path file, BasicFileAttributes a)
                                 throws IOException {
-                            Files.delete(file);
+                            Files.deleteIfExists(file);
                             return FileVisitResult.CONTINUE;
+                        }
+
+                        @Override
+                        public FileVisitResult visitFileFailed(Path file, IOException e)
+                                throws IOException {
+                            if (e instanceof NoSuchFileException) {
+                                return FileVisitResult.CONTINUE;
+                            }
+                            throw e;
                         }
 
                         @Override
                         public FileVisitResult postVisitDirectory(
                                 Path directory, @Nullable IOException e) throws IOException {
-                            Files.delete(directory);
+                            Files.deleteIfExists(directory);
                             return FileVisitResult.CONTINUE;
                         }
                     });

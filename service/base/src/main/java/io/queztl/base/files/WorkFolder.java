@@ -239,14 +239,16 @@ public final class WorkFolder {
         return changed.to(TimeUnit.SECONDS) < limit.getEpochSecond();
     }
 
-    /** Releases the lock of a folder that was deleted or moved. */
+    /** Releases the lock of a folder. If it could not be deleted, the next sweep finds its lock. */
     static void ended(Path folder) {
         FileChannel channel = HELD.get(folder);
         if (channel == null) {
             return;
         }
         try (channel) {
-            Files.deleteIfExists(lockOf(folder));
+            if (!Files.exists(folder, LinkOption.NOFOLLOW_LINKS)) {
+                Files.deleteIfExists(lockOf(folder));
+            }
         } catch (IOException e) {
             // The next sweep deletes it.
         }

@@ -42,6 +42,14 @@ class WorkFolderTest {
     }
 
     @Test
+    void folderThatItsOwnerCouldNotDelete_goesWithTheNextSweep() throws Exception {
+        Path folder = WorkFolder.make(parent, "run-");
+        WorkFolder.ended(folder);
+        WorkFolder.clean(parent, "run-");
+        assertThat(folder).doesNotExist();
+    }
+
+    @Test
     void folderOfALivingProcess_staysUntilItIsGone() throws Exception {
         Path folder = left("run-held");
         Process holder =
