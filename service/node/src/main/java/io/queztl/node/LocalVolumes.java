@@ -23,6 +23,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -35,6 +36,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class LocalVolumes implements VolumeService {
     private static final String RUNNING = "a running VM";
+
+    /** How many volumes a prune holds at once; each takes a descriptor. */
+    private static final int BATCH = 256;
 
     private final VolumeStore volumes;
     private final VmStore vms;
@@ -134,38 +138,45 @@ final class LocalVolumes implements VolumeService {
                 .toList();
     }
 
-    /**
-     * A VM may be created meanwhile. So the VMs are read again whenever the deletions have taken as
-     * long as that does, which at most doubles the time.
-     */
     @Override
     public void removeUnused(List<String> names, Consumer<String> removed) {
-        Set<String> used = Set.of();
-        long expiry = System.nanoTime();
-        for (String name : names) {
-            long now = System.nanoTime();
-            if (now - expiry >= 0) {
-                used = users.ofAll().keySet();
-                expiry = 2 * System.nanoTime() - now;
-            }
-            if (!used.contains(name)
-                    && find(name) instanceof VolumeInfo volume
-                    && !(volume.shared() && MemberFile.exists(home))
-                    && tryRemove(volume)) {
-                removed.accept(name);
-            }
+        for (int first = 0; first < names.size(); first += BATCH) {
+            removeBatch(names.subList(first, Math.min(names.size(), first + BATCH)), removed);
         }
     }
 
-    private boolean tryRemove(VolumeInfo volume) {
+    /** The VMs are read while the volumes are held, so none that is missed can have used them. */
+    private void removeBatch(List<String> names, Consumer<String> removed) {
+        Map<String, VolumeStore.Held> held = new LinkedHashMap<>();
         try {
-            volumes.remove(volume);
-            return true;
+            for (String name : names) {
+                if (find(name) instanceof VolumeInfo volume
+                        && !(volume.shared() && MemberFile.exists(home))) {
+                    held.computeIfAbsent(name, _ -> tryHold(volume));
+                }
+            }
+            Set<String> used = users.ofAll().keySet();
+            held.forEach((name, volume) -> {
+                try (volume) {
+                    if (!used.contains(name)) {
+                        volume.remove();
+                        removed.accept(name);
+                    }
+                }
+            });
+        } finally {
+            held.values().forEach(VolumeStore.Held::close);
+        }
+    }
+
+    private VolumeStore.@Nullable Held tryHold(VolumeInfo volume) {
+        try {
+            return volumes.hold(volume);
         } catch (CommandException e) {
-            if (e.code() != ErrorCode.CONFLICT && e.code() != ErrorCode.NOT_FOUND) {
+            if (e.code() != ErrorCode.CONFLICT) {
                 throw e;
             }
-            return false;
+            return null;
         }
     }
 
@@ -175,14 +186,19 @@ final class LocalVolumes implements VolumeService {
         if (volume.shared() && MemberFile.exists(home)) {
             throw ofCluster(name);
         }
-        List<String> names = persistentUsers(name);
-        if (!names.isEmpty()) {
-            throw new CommandException(
-                    ErrorCode.CONFLICT,
-                    "volume '%s' is in use by %s; delete the VM first."
-                            .formatted(name, String.join(", ", names)));
+        try (VolumeStore.Held held = tryHold(volume)) {
+            List<String> names = persistentUsers(name);
+            if (!names.isEmpty()) {
+                throw new CommandException(
+                        ErrorCode.CONFLICT,
+                        "volume '%s' is in use by %s; delete the VM first."
+                                .formatted(name, String.join(", ", names)));
+            }
+            if (held == null) {
+                throw VolumeStore.inUse(name);
+            }
+            held.remove();
         }
-        volumes.remove(volume);
     }
 
     @Override

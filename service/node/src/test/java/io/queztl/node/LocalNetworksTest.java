@@ -5,14 +5,17 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.api.resource.NetworkRequest;
 import io.queztl.api.resource.NetworkService;
+import io.queztl.api.resource.VolumeService;
 import io.queztl.api.spec.Restart;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
+import io.queztl.base.files.LockFile;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmMetadata;
 import io.queztl.store.vm.VmStore;
+import io.queztl.store.volume.VolumeStore;
 import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.EndpointSettings;
 import io.queztl.vmm.config.Membership;
@@ -20,6 +23,7 @@ import io.queztl.vmm.config.NetConfig;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -83,6 +87,33 @@ class LocalNetworksTest {
         Files.move(vms, home.resolve("storage"));
         Files.createSymbolicLink(vms, home.resolve("unmounted"));
         assertThatThrownBy(node.volumes()::unused).hasMessageContaining("cannot list the VMs");
+    }
+
+    @Test
+    void prune_holdsItsVolumes_beforeItReadsTheirUsers() throws IOException {
+        Home own =
+                new Home(
+                        Map.of(
+                                "XDG_DATA_HOME",
+                                home.toString(),
+                                "XDG_RUNTIME_DIR",
+                                home.toString()));
+        VolumeService volumes = new LocalNode(own).volumes();
+        List<String> names = List.of("a", "b", "running", "missing");
+        names.subList(0, 3).forEach(name -> volumes.create(name, Map.of()));
+        List<String> removed = new ArrayList<>();
+        try (LockFile _ = VolumeStore.use(volumes.get("running").folder())) {
+            volumes.removeUnused(
+                    names,
+                    name -> {
+                        removed.add(name);
+                        volumes.list()
+                                .forEach(left ->
+                                        assertThat(VolumeStore.of(own).isLocked(left)).isTrue());
+                    });
+        }
+        assertThat(removed).containsExactly("a", "b");
+        assertThat(volumes.unused()).containsExactly(volumes.get("running"));
     }
 
     @Test

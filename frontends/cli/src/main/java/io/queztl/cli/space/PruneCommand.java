@@ -7,6 +7,7 @@ import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.Confirmation;
 import io.queztl.cli.common.Table;
 import io.queztl.linux.Reasons;
+import io.queztl.node.LocalNode;
 import io.queztl.node.space.Category;
 import io.queztl.node.space.Inventory;
 import io.queztl.node.space.Item;
@@ -18,8 +19,10 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
@@ -203,25 +206,51 @@ public final class PruneCommand implements Callable<Integer> {
                     some.getKey() == Category.VMS
                             ? some.getValue()
                             : new Inventory(home, Set.of()).items(some.getKey());
-            for (Item item : some.getValue()) {
-                if (now.stream()
-                        .anyMatch(other ->
-                                other.kept() == null
-                                        && other.name().equals(item.name())
-                                        && other.paths().equals(item.paths()))) {
-                    status = Math.max(status, delete(item, deleted));
-                }
+            Set<List<Object>> unneeded =
+                    now.stream()
+                            .filter(item -> item.kept() == null)
+                            .map(PruneCommand::identity)
+                            .collect(Collectors.toSet());
+            List<Item> items =
+                    some.getValue().stream()
+                            .filter(item -> unneeded.contains(identity(item)))
+                            .toList();
+            if (some.getKey() == Category.VOLUMES) {
+                deleteVolumes(items, deleted);
+                continue;
+            }
+            for (Item item : items) {
+                status = Math.max(status, delete(item, deleted));
             }
         }
         return status;
     }
 
+    private static List<Object> identity(Item item) {
+        return List.of(item.name(), item.paths());
+    }
+
+    /** Deleting them one by one would read all VMs for each. */
+    private void deleteVolumes(List<Item> items, List<Item> deleted) {
+        Map<String, Item> named = new LinkedHashMap<>();
+        items.forEach(item -> named.put(item.name(), item));
+        new LocalNode(home)
+                .volumes()
+                .removeUnused(
+                        List.copyOf(named.keySet()),
+                        name -> report(Objects.requireNonNull(named.get(name)), deleted));
+    }
+
+    private void report(Item item, List<Item> deleted) {
+        deleted.add(item);
+        OwnerAudit.ofCommand(home).done("host.prune", item.category() + " " + item.name());
+        print(item);
+    }
+
     private int delete(Item item, List<Item> deleted) throws InterruptedException {
         try {
             item.removal().run();
-            deleted.add(item);
-            OwnerAudit.ofCommand(home).done("host.prune", item.category() + " " + item.name());
-            print(item);
+            report(item, deleted);
         } catch (CommandException e) {
             // It may have come into use, or been deleted, in the meantime.
             if (e.code() != ErrorCode.CONFLICT && e.code() != ErrorCode.NOT_FOUND) {

@@ -306,16 +306,23 @@ public final class VolumeStore {
     /** A volume that no VM can start with until this is closed. */
     public final class Held implements AutoCloseable {
         private final Path folder;
-        private final LockFile lock;
+        private final @Nullable LockFile lock;
 
-        private Held(Path folder, LockFile lock) {
+        private Held(Path folder, @Nullable LockFile lock) {
             this.folder = folder;
             this.lock = lock;
         }
 
         /** Deletes the volume and its data. */
-        public void remove() throws IOException {
-            WorkFolder.discard(folder, OLD);
+        public void remove() {
+            try {
+                WorkFolder.discard(folder, OLD);
+            } catch (NoSuchFileException e) {
+                // Another command has deleted it.
+            } catch (IOException e) {
+                throw DataFolder.refused(
+                        root, "cannot delete volume '%s'".formatted(folder.getFileName()), e);
+            }
         }
 
         /** Renames the volume; fails if another has the name. */
@@ -326,7 +333,9 @@ public final class VolumeStore {
 
         @Override
         public void close() {
-            lock.close();
+            if (lock != null) {
+                lock.close();
+            }
         }
     }
 
@@ -335,16 +344,30 @@ public final class VolumeStore {
      *
      * @throws CommandException if a running VM uses it
      */
-    public Held hold(VolumeInfo volume) throws IOException {
+    public Held hold(VolumeInfo volume) {
         Path folder = root.resolve(volume.name());
-        LockFile lock = lockForRemoval(folder.resolve(LOCK));
-        if (lock == null) {
-            throw new CommandException(
-                    ErrorCode.CONFLICT,
-                    "volume '%s' is in use by a running VM; stop that VM first ('queztl ps' and 'queztl pool ls' list them)."
-                            .formatted(volume.name()));
+        try {
+            if (!Files.isRegularFile(folder.resolve(LOCK))) {
+                // No VM has ever locked it, and a full disk may have no room for the file.
+                return new Held(folder, null);
+            }
+            if (lockForRemoval(folder.resolve(LOCK)) instanceof LockFile lock) {
+                return new Held(folder, lock);
+            }
+        } catch (NoSuchFileException e) {
+            return new Held(folder, null); // another command has deleted it
+        } catch (IOException e) {
+            throw DataFolder.refused(root, "cannot lock volume '%s'".formatted(volume.name()), e);
         }
-        return new Held(folder, lock);
+        throw inUse(volume.name());
+    }
+
+    /** Returns the error for a volume that cannot be held. */
+    public static CommandException inUse(String name) {
+        return new CommandException(
+                ErrorCode.CONFLICT,
+                "volume '%s' is in use by a running VM; stop that VM first ('queztl ps' and 'queztl pool ls' list them)."
+                        .formatted(name));
     }
 
     /**
@@ -482,22 +505,8 @@ public final class VolumeStore {
      * @throws CommandException with {@link ErrorCode#CONFLICT} if a running VM uses it
      */
     public void remove(VolumeInfo volume) {
-        Path home = root.resolve(volume.name());
-        Path file = home.resolve(LOCK);
-        try {
-            if (!Files.isRegularFile(file)) {
-                // No VM has ever locked it, and a full disk may have no room for the file.
-                WorkFolder.discard(home, OLD);
-                return;
-            }
-            try (Held held = hold(volume)) {
-                held.remove();
-            }
-        } catch (NoSuchFileException e) {
-            // Another command has deleted it.
-
-        } catch (IOException e) {
-            throw DataFolder.refused(root, "cannot delete volume '%s'".formatted(volume.name()), e);
+        try (Held held = hold(volume)) {
+            held.remove();
         }
     }
 
