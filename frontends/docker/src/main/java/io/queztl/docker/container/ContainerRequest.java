@@ -269,11 +269,12 @@ final class ContainerRequest {
                                     each.text("Name"), each.number("Soft"), each.number("Hard")));
         }
         String signal = config.text("StopSignal");
+        Capabilities capabilities = Capabilities.of(host, arguments());
         return new ProcessSettings(
                 ulimits,
                 host.textOrTexts("GroupAdd"),
-                host.flag("Privileged") ? List.of() : host.textOrTexts("CapDrop"),
-                host.textOrTexts("CapAdd"),
+                capabilities.dropped(),
+                capabilities.added(),
                 host.textOrTexts("SecurityOpt").stream()
                         .anyMatch(option -> option.matches("no-new-privileges([:=](true|1))?")),
                 orNull(signal),
