@@ -1,6 +1,7 @@
 package io.queztl.images.disk;
 
 import io.queztl.linux.DataMap;
+import io.queztl.linux.FileLocks;
 import io.queztl.linux.HostFile;
 import io.queztl.linux.LinuxException;
 import io.queztl.linux.OwnProcess;
@@ -32,6 +33,9 @@ final class ImageFile implements Closeable {
     /** The byte whose lock signals to QEMU that no other process may write. */
     private static final long QEMU_NO_OTHER_WRITER = 201;
 
+    /** The byte that a QEMU locks while it may write. */
+    private static final long QEMU_WRITER = 101;
+
     private static final long CHUNK = 1 << 30;
 
     private static final Map<Object, Shared> IN_USE = new HashMap<>();
@@ -42,7 +46,7 @@ final class ImageFile implements Closeable {
         final boolean readOnly;
 
         /** The file's known length in bytes; no other process is allowed to truncate it. */
-        final AtomicLong extent;
+        final AtomicLong extent = new AtomicLong();
 
         int users = 1;
 
@@ -52,11 +56,10 @@ final class ImageFile implements Closeable {
         /** Another process has truncated the file regardless, so its content is unknown. */
         volatile boolean cut;
 
-        Shared(FileChannel channel, @Nullable HostFile host, boolean readOnly, long length) {
+        Shared(FileChannel channel, @Nullable HostFile host, boolean readOnly) {
             this.channel = channel;
             this.host = host;
             this.readOnly = readOnly;
-            extent = new AtomicLong(length);
         }
 
         void close() throws IOException {
@@ -112,7 +115,7 @@ final class ImageFile implements Closeable {
                     throw inUse(path, readOnly);
                 }
                 if (locked && shared.lock == null) {
-                    shared.lock = lock(path, shared.channel, true);
+                    shared.lock = lock(path, shared);
                 }
                 shared.users++;
                 return new ImageFile(path, key, shared);
@@ -124,31 +127,40 @@ final class ImageFile implements Closeable {
                                     path, StandardOpenOption.READ, StandardOpenOption.WRITE);
             boolean done = false;
             try {
-                FileLock lock = locked ? lock(path, channel, readOnly) : null;
-                long length = attributes.isRegularFile() ? channel.size() : 0;
-                shared = new Shared(channel, host(path, key, readOnly), readOnly, length);
-                shared.lock = lock;
+                shared = new Shared(channel, host(path, key, readOnly), readOnly);
+                shared.lock = locked ? lock(path, shared) : null;
+                shared.extent.set(attributes.isRegularFile() ? channel.size() : 0);
                 IN_USE.put(key, shared);
                 done = true;
                 return new ImageFile(path, key, shared);
             } finally {
-                if (!done) {
+                if (!done && shared != null) {
+                    shared.close();
+                } else if (!done) {
                     channel.close();
                 }
             }
         }
     }
 
-    private static FileLock lock(Path path, FileChannel channel, boolean readOnly)
-            throws IOException {
+    private static FileLock lock(Path path, Shared file) throws IOException {
         FileLock lock;
         try {
-            lock = readOnly ? channel.tryLock(QEMU_NO_OTHER_WRITER, 1, true) : channel.tryLock();
+            lock =
+                    file.readOnly
+                            ? file.channel.tryLock(QEMU_NO_OTHER_WRITER, 1, true)
+                            : file.channel.tryLock();
         } catch (OverlappingFileLockException e) {
             lock = null;
         }
         if (lock == null) {
-            throw inUse(path, readOnly);
+            throw inUse(path, file.readOnly);
+        }
+        FileLocks.Range writing =
+                new FileLocks.Range(FileLocks.Kind.WRITE, QEMU_WRITER, QEMU_WRITER);
+        if (file.readOnly && file.host != null && FileLocks.conflict(file.host, writing) != null) {
+            lock.release();
+            throw inUse(path, true);
         }
         return lock;
     }
@@ -158,7 +170,7 @@ final class ImageFile implements Closeable {
         synchronized (IN_USE) {
             if (shared.lock instanceof FileLock lost) {
                 lost.release();
-                shared.lock = lock(path, shared.channel, shared.readOnly);
+                shared.lock = lock(path, shared);
             }
         }
     }

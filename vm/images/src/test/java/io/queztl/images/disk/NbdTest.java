@@ -127,6 +127,8 @@ class NbdTest {
             byte[] model = new byte[SIZE];
             try (DiskImage client = Images.openNbd("nbd+unix:///d?socket=" + socket, false)) {
                 work(client, model, 1);
+                assertThatThrownBy(() -> ImageFile.open(path, true))
+                        .hasMessageContaining("open for writing elsewhere");
                 server.destroyForcibly().waitFor();
                 Files.deleteIfExists(socket);
                 server = builder.start();
