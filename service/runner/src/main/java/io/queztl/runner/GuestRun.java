@@ -172,6 +172,12 @@ final class GuestRun {
         return snapshotter instanceof Snapshotter present ? present.config() : built.config();
     }
 
+    /** Whether anything that the guest writes outlives this run. */
+    boolean keepsData() {
+        return end.writesOutside()
+                || (context.lock() instanceof VmLock lock && !lock.vm().isDisposable());
+    }
+
     /** Has {@link #awaitEnd} stop the VM before its first instruction. */
     void stopAtOnce() {
         stopsAtOnce = true;

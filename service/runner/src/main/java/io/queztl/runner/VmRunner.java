@@ -227,7 +227,6 @@ public final class VmRunner {
             if (lock != null && lease != null) {
                 LeaseWatch.start(lock.vm(), lease, vm, io.err());
             }
-            disks.watch(vm.peripherals().disks(), spec.patience(), io);
             vm.limit(spec.limits());
             vm.peripherals().onRefused(line -> io.err().println("queztl: " + line + "."));
             if (incoming == null) {
@@ -240,6 +239,7 @@ public final class VmRunner {
                         .start(() -> stopWhen(due, vm));
             }
             guest = new GuestRun(context, built, socket, memory, volumes, listener, incoming);
+            disks.watch(vm.peripherals().disks(), spec.patience(), guest.keepsData(), io);
             if (dryRun) {
                 guest.stopAtOnce();
             }

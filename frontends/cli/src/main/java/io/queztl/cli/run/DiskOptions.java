@@ -34,9 +34,7 @@ final class DiskOptions {
             names = "--disk-full",
             paramLabel = "wait|error|SECONDS",
             description =
-                    "when the host's disk is full: 'wait' for space (the default on a"
-                            + " terminal), return an 'error' to the guest, or stop the VM after this"
-                            + " many seconds (300 without a terminal)")
+                    "when the host's disk is full: 'wait' for space (the default), return an 'error' to the guest, or stop the VM after this many seconds (300 if it keeps no data and has no terminal)")
     private @Nullable String full;
 
     /** For picocli. */

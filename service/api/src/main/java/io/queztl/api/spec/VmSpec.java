@@ -38,7 +38,8 @@ import org.jspecify.annotations.Nullable;
  * @param mounts where Queztl's init mounts shared folders: paths by tag; the default is {@code
  *     /mnt/TAG}
  * @param patience how many seconds a disk waits for free space on the host: 0 to give the guest an
- *     error, {@link Long#MAX_VALUE} for no limit; null for no limit in an attended run, else 300
+ *     error, {@link Long#MAX_VALUE} for no limit; null for 300 in an unattended run that keeps no
+ *     data, else no limit
  * @param tty give the guest's command a terminal even if standard input is not one
  * @param interactive give it standard input even if that is not a terminal
  * @param restarts a reset reboots the guest instead of ending the VM

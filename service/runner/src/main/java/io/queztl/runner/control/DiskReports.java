@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * Prints the warnings about a VM's disks, and sets how long they wait when the host's disk is full.
  */
 public final class DiskReports {
-    /** How long a VM without a terminal waits for free space, since no user may be present. */
+    /** How long a VM that keeps no data waits for free space if no user may be present. */
     private static final long UNATTENDED_SECONDS = 300;
 
     private final List<String> warnings;
@@ -41,11 +41,12 @@ public final class DiskReports {
      * Prints the warnings about formats, and starts to report disk errors.
      *
      * @param requested as in {@link VmSpec#patience}
+     * @param keepsData whether a stop would lose writes that should outlive the run
      */
-    public void watch(DiskWatch disks, @Nullable Long requested, HostIo io) {
-        boolean attended = io.terminal() != null || new Terminal(2).isTerminal();
+    public void watch(DiskWatch disks, @Nullable Long requested, boolean keepsData, HostIo io) {
+        boolean waits = keepsData || io.terminal() != null || new Terminal(2).isTerminal();
         long patience =
-                requested != null ? requested : attended ? DiskWatch.FOR_EVER : UNATTENDED_SECONDS;
+                requested != null ? requested : waits ? DiskWatch.FOR_EVER : UNATTENDED_SECONDS;
         warnings.forEach(warning -> io.err().println("queztl: " + warning + "."));
         disks.patience(patience);
         disks.listener(new Printer(io.err(), patience));

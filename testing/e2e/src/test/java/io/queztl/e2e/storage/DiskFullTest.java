@@ -90,7 +90,9 @@ class DiskFullTest {
         Errors err = new Errors();
         assertThat(run(out, err)).as(err::text).isZero();
         assertThat(out.toString(StandardCharsets.UTF_8)).isEqualTo("written\n");
-        assertThat(err.text()).contains("the VM is paused", "there is room again");
+        assertThat(err.text())
+                .contains("the VM is paused", "there is room again")
+                .doesNotContain("it is stopped after");
         assertThat(Files.size(folder.resolve("disk.qcow2"))).isGreaterThan(16 << 20);
     }
 
