@@ -4,6 +4,7 @@ import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.process.HostIo;
+import io.queztl.guests.oci.RootDisk;
 import io.queztl.linux.Log;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.vm.OutputLog;
@@ -32,18 +33,31 @@ final class PersistentRun {
             HostIo streams = OutputLog.streams(vm, io);
             // Only a guest that boots unpacks the pending files.
             boolean boots = !RestoredState.of(vm.folder()).willResume();
+            boolean hadDisk = RootDisk.hasDisk(vm.folder());
             try {
                 return runners.create(complete(definition.spec(), vm), streams, listener, lock)
                         .healthCheck(definition.effectiveHealth())
                         .run(ending -> record(ending, lock, boots, io));
             } catch (CommandException e) {
-                lock.failed(e.code().exitStatus());
+                fail(lock, e.code().exitStatus(), hadDisk);
                 throw e;
             } catch (IOException | RuntimeException e) {
-                lock.failed(ExitStatus.INTERNAL);
+                fail(lock, ExitStatus.INTERNAL, hadDisk);
                 throw e;
             }
         }
+    }
+
+    /** A start deletes an unwritten disk, to take that of a cached guest instead. */
+    private static void fail(VmLock lock, int status, boolean hadDisk) {
+        try {
+            if (hadDisk) {
+                RootDisk.renew(lock.vm().folder());
+            }
+        } catch (IOException e) {
+            Log.debug(PersistentRun.class, "a new disk, which the next start creates too", e);
+        }
+        lock.failed(status);
     }
 
     /** Adds what the VM's folder holds for this run. The lock keeps it from changing. */

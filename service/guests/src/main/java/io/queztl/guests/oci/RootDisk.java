@@ -86,23 +86,40 @@ public final class RootDisk {
                 if (DerivedDisk.is(image)) {
                     BuildDisks.link(image, folder.resolve(DerivedDisk.OVERLAY));
                 }
-                Path part = folder.resolve(".root");
-                Files.deleteIfExists(part);
-                if (written == null && !DerivedDisk.is(image)) {
-                    Images.createOverlay(part, base, format);
-                } else {
-                    Files.copy(written == null ? image : written, part);
-                }
-                // A relative backing name works in any folder: see 'share'.
-                Images.rebase(part, BASE);
-                Images.record(part, ImageFormat.QCOW2);
-                DurableFiles.sync(part);
-                Images.place(part, file);
+                createOverBase(
+                        written == null && DerivedDisk.is(image) ? image : written, format, folder);
             }
         } catch (IOException e) {
             throw failed(file, e);
         }
         return new DiskConfig(file.toString(), ImageFormat.QCOW2, false, "", false, true, false);
+    }
+
+    /**
+     * @param written a qcow2 overlay to start from; null for none
+     */
+    private static void createOverBase(@Nullable Path written, ImageFormat format, Path folder)
+            throws IOException {
+        Path part = folder.resolve(".root");
+        Files.deleteIfExists(part);
+        if (written == null) {
+            Images.createOverlay(part, folder.resolve(BASE), format);
+        } else {
+            Files.copy(written, part);
+        }
+        // A relative backing name works in any folder: see 'share'.
+        Images.rebase(part, BASE);
+        Images.record(part, ImageFormat.QCOW2);
+        DurableFiles.sync(part);
+        Images.place(part, file(folder));
+    }
+
+    /** Gives a VM its unwritten disk back, if a start has failed after {@link #leaveUnnamed}. */
+    public static void renew(Path folder) throws IOException {
+        if (!hasDisk(folder) && Files.exists(folder.resolve(BASE))) {
+            Path overlay = folder.resolve(DerivedDisk.OVERLAY);
+            createOverBase(Files.exists(overlay) ? overlay : null, ImageFormat.RAW, folder);
+        }
     }
 
     /**

@@ -58,6 +58,22 @@ class RootDiskTest {
     }
 
     @Test
+    void diskThatAFailedStartHasDeleted_comesBackWithoutItsImage() throws IOException {
+        byte[] content = new byte[SECTOR];
+        content[0] = 7;
+        Path image = Files.write(folder.resolve("image"), content);
+        DiskConfig root = vm("vm", image);
+        Files.delete(image);
+        RootDisk.leaveUnnamed(folder.resolve("vm"));
+        RootDisk.renew(folder.resolve("vm"));
+        byte[] read = new byte[SECTOR];
+        try (DiskImage disk = open(root)) {
+            disk.read(0, MemorySegment.ofArray(read));
+        }
+        assertThat(read).isEqualTo(content);
+    }
+
+    @Test
     void disksOfAnotherImage_areNotTheSame() throws IOException {
         Path image = image("image");
         DiskConfig _ = vm("first", image);
