@@ -23,7 +23,8 @@
 
 static char text[8192];
 static int on_demand, next_slot, slots_left = 1, busy_rounds, events = -1, requests = -1;
-static uint64_t kills;
+static int asks_host, capped;
+static uint64_t kills, changed_limit; /* the machine itself enforces the first limit */
 static uint64_t ceiling, starved_since; /* 0 while the host has memory */
 static uint64_t shown_spare; /* what /proc/meminfo counts as free, although it is not plugged */
 
@@ -124,23 +125,19 @@ static uint64_t ask_host(void)
     uint64_t room = SYS(ioperm, ROOM_PORT, 4, 1) < 0 ? ~0U : read_port(ROOM_PORT);
     uint64_t reserve = HOST_RESERVE + current / 16;
     SYS(ioperm, ROOM_PORT, 4, 0);
-    if (room * MIB > reserve) {
-        ceiling = starved_since = 0;
-        return larger(current + (room * MIB - reserve) / 2, LEAST_CEILING);
-    }
-    ceiling = larger(smaller(ceiling ? ceiling : ~0UL, current + 8 * MIB), LEAST_CEILING);
-    if (current <= ceiling + ceiling / 128) {
-        starved_since = 0;
+    int has_room = room * MIB > reserve;
+    ceiling = has_room ? 0 : larger(smaller(ceiling ? ceiling : ~0UL, current + 8 * MIB), LEAST_CEILING);
+    if (has_room || current <= ceiling + ceiling / 128) {
+        if (capped) set_limit(CGROUP "memory.max", changed_limit);
+        starved_since = capped = 0;
     } else if (!starved_since) {
         starved_since = now_millis();
-    } else if (now_millis() - starved_since > STARVED_MILLIS) {
-        /* The write returns when the kernel has reclaimed or killed enough. */
-        set_limit(CGROUP "memory.max", ceiling);
-        set_limit(CGROUP "memory.max", 0);
-        starved_since = 0;
-        report_kills();
+    } else if (!capped && now_millis() - starved_since > STARVED_MILLIS) {
+        /* A limit below the present use would kill further programs while the first one exits. */
+        set_limit(CGROUP "memory.max", smaller(current + 8 * MIB, changed_limit ? changed_limit : ~0UL));
+        capped = 1;
     }
-    return ceiling;
+    return has_room ? larger(current + (room * MIB - reserve) / 2, LEAST_CEILING) : capped ? ~0UL : ceiling;
 }
 
 /*
@@ -168,6 +165,14 @@ static void follow_demand(void)
     set_limit(CGROUP "memory.high", high < total ? high : 0);
 }
 
+/* The host may have less than a container's limit, so the container takes that in steps. */
+static void follow_host(void)
+{
+    read_file(CGROUP "memory.current", text, sizeof text);
+    uint64_t step = field("") + LEAST_CACHE, high = smaller(step, ask_host());
+    set_limit(CGROUP "memory.high", high < read_total() ? high : 0);
+}
+
 /* Each line is SIZE:LIMIT, the machine's size in MiB and the cgroup's limit in bytes; empty ones only wake the keeper. */
 static void take_requests(void)
 {
@@ -178,13 +183,14 @@ static void take_requests(void)
     const char *at = lines + bytes - 1;
     lines[bytes] = 0;
     while (at > lines && at[-1] != '\n') at--;
-    uint64_t size = read_number(&at), limit = read_number(&at);
-    on_demand = ceiling = 0;
+    uint64_t size = read_number(&at);
+    changed_limit = read_number(&at);
+    on_demand = ceiling = starved_since = capped = 0;
     show_spare(0);
     set_limit(CGROUP "memory.high", 0);
     /* "uid" is the memory that the machine has without this slot. */
     for (uint64_t before; slots_left && (before = read_slot("/uid")) && before < size;) plug();
-    set_limit(CGROUP "memory.max", limit);
+    set_limit(CGROUP "memory.max", changed_limit);
 }
 
 void report_kills(void)
@@ -210,15 +216,21 @@ static void size_buffers(const char *path, uint64_t bytes)
 void prepare_memory(const char *settings)
 {
     SYS(mknod, REQUESTS, S_IFIFO | 0600, 0);
-    on_demand = next_setting(&settings, 'd') != 0;
-    if (!on_demand) return;
-    /* The kernel would refuse a mapping that is larger than the present memory. */
-    write_file("/proc/sys/vm/overcommit_memory", "1", 1);
+    const char *at = settings;
+    on_demand = next_setting(&at, 'd') != 0;
+    asks_host = on_demand || next_setting(&settings, 'o');
+    if (!asks_host) return;
     /*
      * Inside a system call, memory.high applies only to allocations that may sleep. By default those
      * of huge pages may not, so one large read would use up the memory without waking the keeper.
      */
     write_file("/sys/kernel/mm/transparent_hugepage/defrag", "always", 6);
+    if (!on_demand) {
+        follow_host();
+        return;
+    }
+    /* The kernel would refuse a mapping that is larger than the present memory. */
+    write_file("/proc/sys/vm/overcommit_memory", "1", 1);
     uint64_t machine = show_spare(1);
     if (machine) {
         size_buffers("/proc/sys/net/ipv4/tcp_mem", machine / 16);
@@ -227,19 +239,30 @@ void prepare_memory(const char *settings)
     follow_demand();
 }
 
+/* Without this process and the agent, nobody would report a kill or deliver the output. Programs undo it. */
+static void exempt_from_kills(long process)
+{
+    char path[48];
+    copy_text(copy_text(copy_text(path, "/proc/"), decimal(process)), "/oom_score_adj");
+    write_file(path, "-1000", 5);
+}
+
 void watch_memory(int signals)
 {
     if (requests < 0) {
+        exempt_from_kills(SYS(getpid, 0));
+        exempt_from_kills(SYS(getppid, 0));
         events = SYS(open, CGROUP "memory.events", O_RDONLY, 0);
         requests = SYS(open, REQUESTS, O_RDWR | O_NONBLOCK, 0);
         report_kills();
     }
     /* A full page cache raises events without a pause. */
     struct pollfd wait[] = {{signals, POLLIN, 0}, {requests, POLLIN, 0}, {busy_rounds ? -1 : events, POLLPRI, 0}};
-    SYS(poll, wait, 3, busy_rounds ? BUSY_MILLIS : on_demand && (next_slot || ceiling) ? CALM_MILLIS : -1);
+    SYS(poll, wait, 3, busy_rounds ? BUSY_MILLIS : ceiling || (on_demand && next_slot) ? CALM_MILLIS : -1);
     if (wait[0].revents) return;
     if (wait[1].revents) take_requests();
     busy_rounds = wait[1].revents || wait[2].revents ? BUSY_ROUNDS : busy_rounds ? busy_rounds - 1 : 0;
     report_kills();
     if (on_demand) follow_demand();
+    else if (asks_host) follow_host();
 }

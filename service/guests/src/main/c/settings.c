@@ -115,6 +115,7 @@ int apply_settings(const struct program *program)
     if (changes_user) user = *program->user;
     for (; (value = next_setting(&at, 'g')); changes_user = 1) add_group(&user, find_group(value));
     set_limits(program->settings);
+    write_file("/proc/self/oom_score_adj", "0", 1);
     at = program->settings;
     uint64_t dropped = (value = next_setting(&at, 'c')) ? read_number(&value) : 0;
     if (!drop_bounding(dropped)) return 0;

@@ -448,8 +448,10 @@ final class GuestRun {
                 && vm.ramFile() instanceof RamFile ram) {
             memoryGuard = MemoryGuard.watch(ram, resources::elasticLimit, this::endForMemory);
         }
-        if (spec.maximum().elastic() instanceof VmSpec.Elastic elastic && elastic.onDemand()) {
-            demandWatch = DemandWatch.start(vm::freeGuestBytes, init::checkMemory);
+        if (spec.maximum().elastic() instanceof VmSpec.Elastic elastic) {
+            demandWatch =
+                    DemandWatch.start(
+                            elastic.onDemand() ? vm::freeGuestBytes : () -> -1, init::checkMemory);
         }
         Snapshotter snapshots =
                 new Snapshotter(

@@ -46,13 +46,15 @@ public record CgroupLimits(long memoryBytes, long cpuPercent, long elasticBytes)
                 + memoryMax()
                 + ",mcpu.max="
                 + cpuMax()
-                + (memoryBytes == 0 ? ",mmemory.high=max,d," : ",");
+                + (memoryBytes == 0
+                        ? ",mmemory.high=max,d,"
+                        : elasticBytes == 0 ? "," : ",mmemory.high=max,o,");
     }
 
     /** Returns the agent's settings for a command with these limits in place of its own. */
     public String replaceIn(String settings) {
         return settings.replaceFirst(
-                "mmemory.max=[^,]*,mcpu.max=[^,]*,(mmemory.high=max,d,)?", encoded());
+                "mmemory.max=[^,]*,mcpu.max=[^,]*,(mmemory.high=max,[do],)?", encoded());
     }
 
     /** Returns a script that updates them in a running container, and does nothing elsewhere. */

@@ -69,7 +69,7 @@ public final class InitChannel {
         port.whenListening(() -> handedOff.thenRun(() -> send(request)));
     }
 
-    /** Has a container that takes memory on demand check what it needs, and may take. */
+    /** Has a container check what memory it needs, and may take. */
     public void checkMemory() {
         if (isListening() && !machine.paused()) {
             send("memory");

@@ -5,9 +5,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
- * Wakes the keeper of a container that takes memory on demand ({@code docs/inside/process-1.md})
- * for what its cgroup does not report: the guest's kernel takes memory for itself, or the host runs
- * short. A timer here costs far less than one in the guest.
+ * Wakes the keeper of a container ({@code docs/inside/process-1.md}) for what its cgroup does not
+ * report: the guest's kernel takes memory for itself, or the host runs short. A timer here costs
+ * far less than one in the guest.
  */
 public final class DemandWatch implements AutoCloseable {
     static final long TICK_MILLIS = 50;

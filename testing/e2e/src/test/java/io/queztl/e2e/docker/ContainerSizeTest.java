@@ -48,12 +48,14 @@ class ContainerSizeTest extends DockerFixture {
                 "1000");
         assertThat(
                         inBox(
-                                        "busybox nproc; cat /proc/sys/vm/max_map_count /sys/fs/cgroup/pids.max")
+                                        "busybox nproc; cat /proc/sys/vm/max_map_count /sys/fs/cgroup/pids.max /proc/1/oom_score_adj /proc/self/oom_score_adj")
                                 .lines())
                 .containsExactly(
                         "" + Math.min(Runtime.getRuntime().availableProcessors(), 16),
                         "1048576",
-                        "99");
+                        "99",
+                        "0",
+                        "0");
         assertThat(Long.parseLong(inBox(DISK_MIB.formatted(2)))).isBetween(20_000L, 21_000L);
         long total = memoryInBox("MemTotal");
         assertThat(total)

@@ -14,6 +14,7 @@ import io.queztl.devices.legacy.Serial;
 import io.queztl.devices.power.AcpiPm;
 import io.queztl.devices.power.GenerationId;
 import io.queztl.vmm.boot.SpareMemory;
+import io.queztl.vmm.config.BalloonConfig;
 import io.queztl.vmm.layout.Layout;
 import java.io.OutputStream;
 
@@ -43,7 +44,9 @@ final class Chipset {
         AcpiPm power = addPower();
         cmos.onAlarm(power::clockAlarm);
         board.ports.add(Layout.HOST_DATE_PORT, HostDate.PORTS, new HostDate(board.clock));
-        if (board.memory.bootBytes() < all) {
+        // A container whose limit is near the host's size has no spare memory, but a balloon.
+        if (board.memory.bootBytes() < all
+                || !board.config.devices(BalloonConfig.class).isEmpty()) {
             board.ports.add(
                     Layout.SPARE_MEMORY_PORT, SpareMemory.PORTS, new SpareMemory(board.memory));
         }
