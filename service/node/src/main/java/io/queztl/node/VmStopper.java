@@ -131,7 +131,7 @@ final class VmStopper implements AutoCloseable {
         }
     }
 
-    /** Waits for the end of a guest whose programs are killed, while it writes to its disks. */
+    /** Waits for the end of a guest whose programs are killed, while it writes or sends. */
     private boolean awaitFlush() throws InterruptedException {
         long written = -1;
         for (int round = 0; !awaitEnd(round == 0 ? 1 : KILLED_SECONDS); round++) {
@@ -147,7 +147,7 @@ final class VmStopper implements AutoCloseable {
     private long writtenBytes() {
         try (ControlClient client = connect()) {
             return Operations.ask(client, new Operation.Traffic()).ways().stream()
-                    .filter(each -> each.way().equals("write"))
+                    .filter(each -> each.way().equals("write") || each.way().equals("send"))
                     .mapToLong(Operation.Way::bytes)
                     .sum();
         } catch (CommandException e) {
