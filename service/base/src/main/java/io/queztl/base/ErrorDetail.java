@@ -7,9 +7,6 @@ import org.jspecify.annotations.Nullable;
  * transmitted beside the code, as optional text, so that versions may differ in which they know.
  */
 public enum ErrorDetail {
-    /** A VM cannot start, because the default network has no room for it. */
-    DEFAULT_NETWORK_FULL,
-
     /** The user has cancelled a migration. */
     MIGRATION_CANCELLED;
 

@@ -2,11 +2,8 @@ package io.queztl.runner;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.ErrorDetail;
 import io.queztl.base.process.HostIo;
-import io.queztl.devices.net.NetworkFullException;
 import io.queztl.vmm.boot.BootException;
-import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.VmException;
 import java.util.concurrent.Callable;
 
@@ -31,14 +28,6 @@ public final class Failures {
 
     /** Returns the error for the user; an unexpected exception is a bug in Queztl. */
     static CommandException classify(Exception e) {
-        return translate(e)
-                .with(
-                        NetworkFullException.isCauseOf(e, Membership.DEFAULT)
-                                ? ErrorDetail.DEFAULT_NETWORK_FULL
-                                : null);
-    }
-
-    private static CommandException translate(Exception e) {
         return switch (e) {
             case CommandException known -> known;
             case BootException boot -> failure(code(boot.code()), boot);

@@ -7,7 +7,6 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecBuilder;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.ErrorDetail;
 import io.queztl.base.json.JsonObject;
 import io.queztl.base.process.InputSource;
 import io.queztl.docker.cluster.ClusterEngines;
@@ -34,7 +33,6 @@ import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
 import io.queztl.vmm.config.DiskConfig;
-import io.queztl.vmm.config.Membership;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Path;
@@ -406,7 +404,7 @@ public final class Containers implements ImageUse {
         requireNetworkOwner(container);
         CommandException failure = null;
         try {
-            startVm(container);
+            node.start(container.id(), line -> {});
         } catch (CommandException e) {
             if (e.code() != ErrorCode.COMMAND_NOT_FOUND
                     && e.code() != ErrorCode.COMMAND_NOT_EXECUTABLE) {
@@ -431,24 +429,6 @@ public final class Containers implements ImageUse {
             begun.put(container.id(), System.nanoTime());
         } catch (CommandException e) {
             Log.debug(Containers.class, "the wait for a command that has already exited", e);
-        }
-    }
-
-    /** A container for which the default network has no room runs without an address there. */
-    private void startVm(Container container) throws IOException, InterruptedException {
-        try {
-            node.start(container.id(), line -> {});
-        } catch (CommandException e) {
-            if (e.detail() != ErrorDetail.DEFAULT_NETWORK_FULL
-                    || container.networks().stream()
-                            .noneMatch(each ->
-                                    each.network().equals(Membership.DEFAULT)
-                                            && each.links().isEmpty()
-                                            && each.settings() == null)) {
-                throw e;
-            }
-            networks.service().disconnect(container.id(), Membership.DEFAULT);
-            node.start(container.id(), line -> {});
         }
     }
 

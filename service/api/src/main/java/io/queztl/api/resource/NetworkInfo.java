@@ -44,7 +44,7 @@ public record NetworkInfo(
                     "4bab106e9b34ca3c822a8fa3c08106fa082f28b3573da7d2aa50593a2cb38f4b",
                     Membership.DEFAULT,
                     Instant.EPOCH,
-                    "10.87.0.0/24",
+                    "10.87.0.0/22",
                     "10.87.0.1",
                     false,
                     Map.of());

@@ -7,8 +7,6 @@ import io.queztl.base.files.Home;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.RawHttp;
 import io.queztl.store.network.NetworkFolders;
-import io.queztl.store.vm.StoredDefinition;
-import io.queztl.store.vm.VmStore;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.InetAddress;
@@ -187,23 +185,21 @@ class DefaultNetworkTest extends DockerFixture {
     }
 
     @Test
-    void containerBeyondTheNetworksLimit_runsWithoutAnAddressThere() throws Exception {
+    void containerBeyondTheFirst253_hasAnAddress() throws Exception {
         Home home = home();
         Path ports = NetworkFolders.of(home).folder(NetworkInfo.DEFAULT);
         done("run", "--rm", image, "sh", "-c", ":");
         List<ServerSocketChannel> members = new ArrayList<>();
         try {
-            for (int i = 2; i < 255; i++) {
+            for (int i = 2; i <= 255; i++) {
                 Path socket = ports.resolve("10.87.0." + i + ".port");
                 Files.deleteIfExists(socket);
                 members.add(
                         ServerSocketChannel.open(StandardProtocolFamily.UNIX)
                                 .bind(UnixDomainSocketAddress.of(socket)));
             }
-            assertThat(done("run", "--name", "late", image, "sh", "-c", "echo up"))
-                    .isEqualTo("up\n");
-            assertThat(StoredDefinition.read(VmStore.of(home).get("late"), home).spec().networks())
-                    .isEmpty();
+            assertThat(done("run", "--rm", image, "busybox", "ip", "-4", "address"))
+                    .contains("inet 10.87.1.0/22");
         } finally {
             for (ServerSocketChannel member : members) {
                 Path socket = ((UnixDomainSocketAddress) member.getLocalAddress()).getPath();

@@ -38,6 +38,7 @@ record AddressChoice(NamedNetwork network, @Nullable String requested, IntPredic
                 return Subnet.text(address);
             }
         }
-        throw new NetworkFullException("all its addresses are in use", null);
+        throw new IOException(
+                "all its addresses are in use; stop a member, or use another network");
     }
 }

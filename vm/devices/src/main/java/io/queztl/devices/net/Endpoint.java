@@ -189,11 +189,9 @@ public final class Endpoint implements AutoCloseable {
     }
 
     private static IOException cannotJoin(NamedNetwork network, Exception cause) {
-        String message =
-                "cannot join network '%s': %s".formatted(network.name(), cause.getMessage());
-        return cause instanceof NetworkFullException
-                ? new NetworkFullException(message, network.name())
-                : new IOException(message, cause);
+        return new IOException(
+                "cannot join network '%s': %s".formatted(network.name(), cause.getMessage()),
+                cause);
     }
 
     /** The network. */

@@ -120,8 +120,9 @@ final class SwitchFolder {
                 SocketChannel _ = peers.put(name(other), peer);
                 if (peers.size() >= most) {
                     close(peers.values());
-                    throw new NetworkFullException(
-                            "it already has the maximum of %d ports".formatted(most), null);
+                    throw new IOException(
+                            "it already has the maximum of %d ports; stop a VM, or use another network"
+                                    .formatted(most));
                 }
             }
         }

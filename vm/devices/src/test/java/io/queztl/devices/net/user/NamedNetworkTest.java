@@ -12,7 +12,6 @@ import io.queztl.devices.net.InternetChecksum;
 import io.queztl.devices.net.IpAddress;
 import io.queztl.devices.net.Ipv6Subnet;
 import io.queztl.devices.net.NamedNetwork;
-import io.queztl.devices.net.NetworkFullException;
 import io.queztl.devices.net.RollCall;
 import io.queztl.devices.net.Subnet;
 import io.queztl.testkit.random.Seeds;
@@ -105,7 +104,7 @@ class NamedNetworkTest {
             assertThatThrownBy(() ->
                             Endpoint.join(
                                     network, null, List.of(), _ -> false, ExtraAddresses.NONE))
-                    .isInstanceOf(NetworkFullException.class);
+                    .hasMessageContaining("all its addresses are in use");
         } finally {
             members.forEach(Endpoint::close);
         }
