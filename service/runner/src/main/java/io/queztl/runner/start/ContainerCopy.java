@@ -3,18 +3,23 @@ package io.queztl.runner.start;
 import io.queztl.api.spec.ContainerSetup;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
+import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.ShellText;
+import io.queztl.devices.net.MacAddress;
 import io.queztl.devices.net.NamedNetwork;
 import io.queztl.devices.net.Subnet;
 import io.queztl.devices.net.user.UserNetwork;
 import io.queztl.devices.net.user.UserNetworkOptions;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.store.snapshot.SavedContainer;
+import io.queztl.store.vm.StoredDefinition;
+import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
 import io.queztl.vmm.config.NetConfig;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -58,8 +63,9 @@ public final class ContainerCopy {
         if (lock.vm().id().equals(source.container())) {
             return null;
         }
+        List<UserNetwork> cards = built.vm().networks().interfaces();
         agent.setupScript(
-                script(context.spec(), image, source, built.vm().networks().interfaces()));
+                script(context.spec(), image, source, cards, macs(lock.vm(), context.home())));
         return new ContainerCopy(saved.snapshot(), context.stdio().io());
     }
 
@@ -68,10 +74,26 @@ public final class ContainerCopy {
         SavedContainer.replayOutput(folder, io.out(), io.errors());
     }
 
+    /** Those that the container was created with, or else ones that belong to its id. */
+    private static List<MacAddress> macs(StoredVm vm, Home home) throws IOException {
+        List<MacAddress> macs = new ArrayList<>();
+        for (NetConfig card : StoredDefinition.read(vm, home).spec().devices(NetConfig.class)) {
+            macs.add(Objects.requireNonNullElse(card.mac(), MacAddress.of(vm.id() + macs.size())));
+        }
+        return macs;
+    }
+
     private static String script(
-            VmSpec spec, Guest.Image image, SavedContainer source, List<UserNetwork> cards) {
+            VmSpec spec,
+            Guest.Image image,
+            SavedContainer source,
+            List<UserNetwork> cards,
+            List<MacAddress> macs) {
         StringBuilder script = new StringBuilder("PATH=/dev/.queztl/bin\n");
-        String last = "";
+        String settings = macs.isEmpty() ? "" : "e" + macs.getFirst().value() + ",";
+        for (int i = 1; i < macs.size(); i++) {
+            script.append("ip link set dev eth" + i + " address " + macs.get(i) + "\n");
+        }
         String gateway = UserNetworkOptions.DEFAULT.gateway();
         List<NetConfig> configs = spec.devices(NetConfig.class);
         for (int i = 0; i < cards.size(); i++) {
@@ -89,18 +111,24 @@ public final class ContainerCopy {
                                 i, Subnet.text(address), bits, Subnet.text(network.gateway())));
             } else {
                 gateway = Subnet.text(network.gateway());
-                // The agent needs one process for what takes 'ip' four.
-                last =
-                        "exec /dev/.queztl/agent -t -s a"
+                settings +=
+                        "a"
                                 + Integer.toUnsignedString(address)
                                 + ":"
                                 + bits
                                 + ":"
                                 + Integer.toUnsignedString(network.gateway())
-                                + ", -- /dev/.queztl/bin/true\n";
+                                + ",";
             }
         }
         String names = names(image, source, gateway);
+        // The agent needs one process for what takes 'ip' five.
+        String last =
+                settings.isEmpty()
+                        ? ""
+                        : "exec /dev/.queztl/agent -t -s "
+                                + settings
+                                + " -- /dev/.queztl/bin/true\n";
         return script
                 + (image.surroundings().readOnly()
                         ? ON_READ_ONLY_ROOT.formatted(ShellText.quoted(names))

@@ -25,6 +25,7 @@ import org.junit.jupiter.api.Test;
 /** Ready snapshots and checkpoints, through Docker's client. */
 class ReadySnapshotTest extends DockerFixture {
     private static final String READY = "-l io.queztl.ready=true ";
+    private static final String MAC = "cat /sys/class/net/eth0/address";
     private static final String RANDOM = "cat /proc/sys/kernel/random/uuid";
 
     /** Prints a token that tells its starts apart, and serves it. */
@@ -87,6 +88,7 @@ class ReadySnapshotTest extends DockerFixture {
             }
         }
         Set<String> random = new HashSet<>();
+        Set<String> macs = new HashSet<>(Set.of(exec(first, MAC)));
         for (Future<String> start : starts) {
             String copy = start.get();
             assertThat(snapshot(copy)).isEqualTo(key);
@@ -94,6 +96,7 @@ class ReadySnapshotTest extends DockerFixture {
             assertThat(docker("", "logs", copy))
                     .isEqualTo(new Queztl.Result(0, token + "\n", "up\n"));
             assertThat(random.add(exec(copy, RANDOM))).isTrue();
+            assertThat(macs.add(exec(copy, MAC))).isTrue();
             assertThat(Long.parseLong(exec(copy, "busybox date +%s")))
                     .isGreaterThanOrEqualTo(before);
             String address = line("inspect -f {{.NetworkSettings.Networks.other.IPAddress}}", copy);
