@@ -10,6 +10,7 @@
  *   agent -f
  *   agent -g FOLDER
  *   agent -i PID
+ *   agent -l
  *   agent -m TEXT...
  *   agent -r [PATH...]
  *   agent -wTAG
@@ -25,6 +26,7 @@
  *   -g  enlarges the ext4 file system at FOLDER to the size of its disk, which is standard input
  *   -i  is an init: reaps processes, passes signals to its child PID, and ends with that
  *   -j  programs join the container of a command that another agent starts
+ *   -l  waits until closed TCP sockets have sent their data
  *   -m  prints 256 bytes around each place where the memory of a process has one of the texts
  *   -n  PROGRAM has no input
  *   -p  PROGRAM has a terminal of its own, which the agent carries
@@ -347,6 +349,10 @@ static int begin(int count, char **words)
     if (count == 4 && same(words[1], "--attributes")) return copy_attributes(words[2], words[3], 0);
     if (count == 4 && same(words[1], "--attributes-below")) return copy_attributes(words[2], words[3], 1);
     if (count == 2 && same(words[1], "-c")) return !set_date();
+    if (count == 2 && same(words[1], "-l")) {
+        await_connections();
+        return 0;
+    }
     if (count > 2 && same(words[1], "-m")) return search_memory(words + 2, count - 2);
     if (count == 2 && same(words[1], "-x")) return !add_capabilities();
     if (count == 2 && same(words[1], "-f")) return freeze_file_systems();

@@ -75,6 +75,7 @@ char *search_path(char *const *variables);
 /* settings.c */
 int apply_settings(const struct program *program); /* and its user; false if the kernel refuses */
 const char *next_setting(const char **at, char kind);
+int has_setting(const char *settings, char kind);
 uint64_t read_number(const char **text); /* and a colon behind it */
 
 /* report.c */
@@ -86,11 +87,27 @@ void fork_watcher(void); /* or in that process, if it has no such parent */
 void give_up(int status) __attribute__((noreturn)); /* for the reason that was said */
 
 /* container.c */
+#define STOPPING "/dev/.queztl/stopping"
+int command_process(void); /* as the guest's init sees it; 0 before it exists, -1 if this is no container */
 void create_container(const char *settings); /* returns in its process 1; the caller stays as the keeper */
 long fork_into_container(int keeper); /* -1 for a keeper that is no child; a plain fork in other guests */
+long fork_beside_container(int keeper); /* once it exists; the child outlives it */
+int watch_container(int with_mounts); /* for such a child: a pidfd of process 1; -ESRCH after its end */
 void signal_command(int keeper, int number);
 int set_freezer(enum freezer state); /* false if there is no container */
 void write_file(const char *path, const char *text, size_t bytes);
+
+/* linger.c */
+long millis(void);
+long patience_millis(void); /* for a peer that takes none of an ended command's data */
+void await_connections(void);
+void delay_end(void); /* await_relays_end waits for this process */
+void await_relays_end(void);
+
+/* tables.c */
+void read_tcp_tables(int (*take)(const char *line, int family)); /* false skips the rest of a table */
+const char *column(const char *line, int index);
+uint32_t hexadecimal(const char **at, int digits);
 
 /* address.c */
 void set_address(const char *settings);

@@ -6,12 +6,9 @@
 #include <linux/wait.h>
 
 #define COMMAND_PID "/dev/.queztl/command.pid"
-#define STOPPING "/dev/.queztl/stopping"
 #define CGROUPS "/sys/fs/cgroup"
 #define MNT_DETACH 2
 #define JOIN_MILLIS 60000
-#define LINGER_MILLIS 250
-#define MOST_LINGER_MILLIS 5000
 
 void write_file(const char *path, const char *text, size_t bytes)
 {
@@ -38,8 +35,7 @@ static long fork_into(const char *cgroup, uint64_t namespaces)
     return child;
 }
 
-/* The command's process, as the guest's init sees it; 0 before it exists, -1 if this is no container. */
-static int command_process(void)
+int command_process(void)
 {
     char text[16];
     const char *at = text;
@@ -71,28 +67,6 @@ static int end_status(int command, const siginfo_t *end)
                number == SIGHUP ? LINUX_REBOOT_CMD_RESTART : LINUX_REBOOT_CMD_POWER_OFF);
 }
 
-static int has_closed_sockets(void)
-{
-    char text[256];
-    if (read_file("/proc/net/sockstat", text, sizeof text) <= 0) return 0;
-    const char *at = text;
-    while (*at && !starts(at, "orphan ")) at++;
-    return *at && !starts(at, "orphan 0");
-}
-
-/* The VM may end with this process, and closed TCP sockets may have data left to send. The host
-   takes it when it is told. Another VM takes it as its program reads, so this waits while packets flow. */
-static void await_connections(void)
-{
-    static char counters[2][4096];
-    for (int i = 0, quiet = 0; i < MOST_LINGER_MILLIS && quiet < LINGER_MILLIS && has_closed_sockets(); i += 5) {
-        if (i == 5) write_file("/dev/ttyS1", "sending\n", 8);
-        SYS(poll, 0, 0, 5);
-        read_file("/proc/net/dev", counters[i & 1], sizeof counters[0]);
-        quiet = same(counters[0], counters[1]) ? quiet + 5 : 0;
-    }
-}
-
 static void keep(int command)
 {
     uint64_t all = ALL_SIGNALS;
@@ -110,6 +84,7 @@ static void keep(int command)
     }
     report_kills();
     await_connections();
+    await_relays_end();
     SYS(exit_group, end_status(command, &info));
 }
 
@@ -220,4 +195,21 @@ long fork_into_container(int keeper)
         if (enter(command, "/ns/mnt")) SYS(chdir, path);
     }
     return child;
+}
+
+long fork_beside_container(int keeper)
+{
+    await_command(keeper);
+    enter(SYS(getpid, 0), "/ns/pid");
+    return SYS(fork, 0);
+}
+
+int watch_container(int with_mounts)
+{
+    int command = command_process();
+    if (command <= 0) return -1;
+    int file = SYS(pidfd_open, command, 0);
+    if (with_mounts) enter(command, "/ns/mnt");
+    struct pollfd end = {file, POLLIN, 0};
+    return SYS(poll, &end, 1, 0) > 0 ? -ESRCH : file;
 }

@@ -16,6 +16,7 @@ int listener_count;
 
 /* Where the ports of the last scan are reached. */
 static struct address found[MAX_PORTS];
+static struct port found_ports[MAX_PORTS];
 static int found_count;
 
 static int listen_on(int file, const void *address, size_t bytes, uint32_t target, int wide)
@@ -92,28 +93,16 @@ void mirror_ports(const struct port *ports, int count)
     }
 }
 
-static uint32_t hexadecimal(const char **at, int digits)
-{
-    uint32_t value = 0;
-    for (; digits-- && **at; ++*at) value = value << 4 | (**at <= '9' ? **at - '0' : **at - 'A' + 10);
-    return value;
-}
-
-static const char *behind(const char *at, char mark)
-{
-    while (*at && *at++ != mark);
-    return at;
-}
-
-/* Reads "0: ADDRESS:PORT ADDRESS:PORT STATE ..." (proc_net(5)); false if it does not listen. */
-static int take_line(const char *at, int family, struct port *ports)
+/* Reads "0: ADDRESS:PORT ADDRESS:PORT STATE ...". The kernel lists the listening sockets first, so the
+   many connections of a server are not read. */
+static int take_line(const char *line, int family)
 {
     uint32_t words[4] = {0};
-    at = behind(behind(at, ':'), ' ');
+    const char *at = column(line, 1);
+    if (!starts(column(line, 3), "0A")) return 0;
     for (int i = 0; i < (family == AF_INET ? 1 : 4); i++) words[i] = hexadecimal(&at, 8);
-    at = behind(at, ':');
+    at++;
     uint16_t number = hexadecimal(&at, 4);
-    if (!starts(behind(behind(at, ' '), ' '), "0A")) return 0;
     if (is_mirrored(number)) return 1;
 
     /* Java's servers show an address of IPv4 as ::ffff:ADDRESS. */
@@ -129,39 +118,19 @@ static int take_line(const char *at, int family, struct port *ports)
     if (!any) memcpy(family == AF_INET ? &address.v4 : address.v6, words, family == AF_INET ? 4 : 16);
     int index = is_found(number);
     if (index >= 0) {
-        ports[index].wide |= !loopback;
+        found_ports[index].wide |= !loopback;
     } else if (found_count < MAX_PORTS) {
-        ports[found_count] = (struct port){number, !loopback};
+        found_ports[found_count] = (struct port){number, !loopback};
         found[found_count++] = address;
     }
     return 1;
 }
 
-/* The kernel lists the listening sockets first, so the many connections of a server are not read. */
-static void scan_table(const char *path, int family, struct port *ports)
-{
-    static char text[1024], line[256];
-    int file = SYS(open, path, O_RDONLY | O_CLOEXEC, 0), lines = 0, more = 1;
-    size_t used = 0;
-    for (long n; more && (n = SYS(read, file, text, sizeof text)) > 0;) {
-        for (long i = 0; more && i < n; i++) {
-            if (text[i] != '\n') {
-                if (used < sizeof line - 1) line[used++] = text[i];
-                continue;
-            }
-            line[used] = 0;
-            used = 0;
-            more = !lines++ || take_line(line, family, ports);
-        }
-    }
-    SYS(close, file);
-}
-
 int scan_ports(struct port *ports)
 {
     found_count = 0;
-    scan_table("/proc/net/tcp", AF_INET, ports);
-    scan_table("/proc/net/tcp6", AF_INET6, ports);
+    read_tcp_tables(take_line);
+    memcpy(ports, found_ports, found_count * sizeof *ports);
     return found_count;
 }
 

@@ -139,11 +139,6 @@ static int has_slash(const char *text)
     return *text == '/';
 }
 
-static int has_setting(const char *settings, char kind)
-{
-    return next_setting(&settings, kind) != 0;
-}
-
 void become(const struct program *program)
 {
     const char *name = program->words[0];

@@ -156,6 +156,12 @@ static void refuse(uint32_t id, const char *text)
     send_frame(id, ENDED, 12);
 }
 
+static long fork_for(const struct program *program)
+{
+    if (!keeper) return SYS(fork, 0);
+    return has_setting(program->settings, 'o') ? fork_beside_container(keeper) : fork_into_container(keeper);
+}
+
 int session_start(uint32_t id, int flags, int rows, int columns, const struct program *program)
 {
     struct session *s = sessions;
@@ -188,7 +194,7 @@ int session_start(uint32_t id, int flags, int rows, int columns, const struct pr
     } else if (fine) {
         fine = open_pipes(s, flags, files) == 0;
     }
-    s->process = !fine ? -1 : keeper ? fork_into_container(keeper) : SYS(fork, 0);
+    s->process = fine ? fork_for(program) : -1;
     if (s->process == 0) child(flags, files, program);
     if (files[0] != s->unread) close_file(&files[0]);
     if (!s->terminal) {
@@ -338,6 +344,7 @@ static void reap(void)
 static void finish(struct session *s)
 {
     uint32_t status = s->status;
+    if (s->id == MAIN && command_process() < 0) await_connections(); /* as a container's keeper does */
     look_what_is_read(s);
     memcpy(payload, &status, 4);
     memcpy(payload + 4, &s->consumed, 8);

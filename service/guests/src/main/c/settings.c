@@ -13,6 +13,11 @@ uint64_t read_number(const char **text)
     return value;
 }
 
+int has_setting(const char *settings, char kind)
+{
+    return next_setting(&settings, kind) != 0;
+}
+
 /* The value of the next setting of this kind, or null; it ends with a comma. */
 const char *next_setting(const char **at, char kind)
 {

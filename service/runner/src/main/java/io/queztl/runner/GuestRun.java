@@ -110,6 +110,7 @@ final class GuestRun {
     private @Nullable CommandWatch commandWatch;
     private @Nullable Thread memoryGuard;
     private @Nullable DemandWatch demandWatch;
+    private volatile @Nullable Relays relays;
 
     /** The migration that brings the guest, if it does not start here. */
     private final @Nullable IncomingMigration incoming;
@@ -224,8 +225,9 @@ final class GuestRun {
                 incoming.record();
             }
             outcome = vm.awaitExit();
-            if (outcome instanceof Outcome.PoweredOff && end.replacesForceStop()) {
-                outcome = new Outcome.Stopped();
+            if (outcome instanceof Outcome.PoweredOff) {
+                LastData.sendRest(vm);
+                outcome = end.replacesForceStop() ? new Outcome.Stopped() : outcome;
             }
             if (migrations != null && migrations.awaitEnd() instanceof AnchorProcess anchor) {
                 listener.migrated(anchor);
@@ -265,9 +267,10 @@ final class GuestRun {
 
     private @Nullable Relays startRelays() {
         RelaySettings settings = RelaySettings.of(spec.guest());
-        return settings == null
-                ? null
-                : Relays.start(context.home(), settings, lastingAgent, announced, this::report);
+        if (settings != null) {
+            relays = Relays.start(context.home(), settings, lastingAgent, announced, this::report);
+        }
+        return relays;
     }
 
     private void start(@Nullable HealthProbes probes, boolean dropPrivileges)
@@ -384,8 +387,12 @@ final class GuestRun {
         try {
             if (runs && listener.isDetached() && listener.parent() == null) {
                 termination().withHost(listener);
-            } else if (runs && end.writesOutside()) {
-                termination().stop(end);
+            } else if (runs && (end.writesOutside() || end.hasPeers())) {
+                if (end.writesOutside()) {
+                    termination().stop(end);
+                } else {
+                    termination().kill(end);
+                }
                 boolean _ = finished.await(Termination.CLOSING.toSeconds(), TimeUnit.SECONDS);
             }
         } catch (InterruptedException e) {
@@ -397,7 +404,7 @@ final class GuestRun {
             screen.close();
         }
         socket.unlink();
-        LastData.awaitAtSignal(vm);
+        LastData.awaitAtSignal(vm, relays);
     }
 
     private void restore() {

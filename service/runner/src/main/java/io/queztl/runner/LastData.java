@@ -2,10 +2,13 @@ package io.queztl.runner;
 
 import io.queztl.devices.net.user.ClosingSockets;
 import io.queztl.devices.net.user.UserNetwork;
+import io.queztl.devices.virtio.net.VirtioNet;
 import io.queztl.runner.console.StatusPort;
+import io.queztl.runner.relay.Relays;
 import io.queztl.vmm.builder.VirtualMachine;
 import java.io.PrintStream;
 import java.time.Duration;
+import org.jspecify.annotations.Nullable;
 
 /** Keeps this process alive while it holds TCP data that its guest takes for delivered. */
 final class LastData {
@@ -19,6 +22,11 @@ final class LastData {
         status.whenSending(() -> vm.networks().interfaces().forEach(UserNetwork::takeRest));
     }
 
+    /** The guest has powered off, perhaps just after the reset of a connection. */
+    static void sendRest(VirtualMachine vm) {
+        vm.devices(VirtioNet.class).forEach(VirtioNet::sendRest);
+    }
+
     /** The user waits for this process, so the host's kernel does all that it can. */
     static void awaitInForeground(PrintStream err) throws InterruptedException {
         if (!ClosingSockets.awaitHandedOver(SILENT)) {
@@ -28,7 +36,10 @@ final class LastData {
     }
 
     /** A signal ends this process, which need not get to close its stopped VM. */
-    static void awaitAtSignal(VirtualMachine vm) {
+    static void awaitAtSignal(VirtualMachine vm, @Nullable Relays relays) {
+        if (relays != null) {
+            relays.close();
+        }
         vm.networks().interfaces().forEach(UserNetwork::close);
         try {
             boolean _ = ClosingSockets.awaitHandedOver(AT_SIGNAL);

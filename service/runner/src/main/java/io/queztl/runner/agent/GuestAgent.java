@@ -78,6 +78,7 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
     private volatile boolean longBoot;
     private volatile boolean slow;
     private volatile boolean migratedAway;
+    private volatile boolean relayed;
 
     /** Listens for an agent on this port. */
     public GuestAgent(ConsolePort port) {
@@ -299,12 +300,20 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
             GuestProgram program, OutputStream out, OutputStream err, @Nullable String name)
             throws ControlException, InterruptedException {
         byte[] encoded = program.encoded();
+        if (program.isRelay()) {
+            relayed = true;
+        }
         int id = next.incrementAndGet();
         AgentSession session = new AgentSession(link, id, out, err, () -> {});
         session.starting(name);
         link.add(id, session);
         link.send(id, AgentChannel.START, encoded, 0, encoded.length);
         return session;
+    }
+
+    /** Whether a relay was started in the guest, whose connections the host may not see. */
+    public boolean hasRelayed() {
+        return relayed;
     }
 
     /** Has the guest power itself off. */

@@ -6,6 +6,7 @@ import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -31,6 +32,12 @@ public record GuestProgram(
         String settings) {
     /** The limit for arguments, variables and working directory together. */
     public static final int MAX_BYTES = 200 << 10;
+
+    /** The script by which another VM's runner asks for a {@link #relay} of TCP ports. */
+    public static final String RELAY_SCRIPT = "exec /dev/.queztl/agent -r";
+
+    /** The setting of a program that runs beside the container, and so outlives its process 1. */
+    private static final String OUTSIDE = "o,";
 
     private static final int MAX_STRINGS = 4000;
     private static final int HEADER = 8;
@@ -69,6 +76,18 @@ public record GuestProgram(
     /** Returns a program that runs a line in the guest's shell, without a terminal. */
     public static GuestProgram script(String line) {
         return new GuestProgram(List.of("sh", "-c", line), List.of(), "", "", null);
+    }
+
+    /** Returns the relay of the Unix sockets at these paths; without any, of TCP ports. */
+    public static GuestProgram relay(List<String> paths) {
+        List<String> argv = new ArrayList<>(List.of("/dev/.queztl/agent", "-r"));
+        argv.addAll(paths);
+        return new GuestProgram(argv, List.of(), "/", "", null, true, OUTSIDE);
+    }
+
+    /** Whether this is a {@link #relay}. */
+    public boolean isRelay() {
+        return settings.equals(OUTSIDE);
     }
 
     /** Returns this program with other settings. */

@@ -18,6 +18,7 @@ import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.security.SecureRandom;
+import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
 import java.util.concurrent.CountDownLatch;
@@ -63,7 +64,7 @@ public final class ExecService {
                                 ExecFrames.stream(connection, ExecFrames.OUTPUT),
                                 ExecFrames.stream(connection, ExecFrames.ERROR),
                                 name)) {
-                    run(agent, session, exec.consumed(), connection);
+                    run(agent, session, exec.consumed(), program.isRelay(), connection);
                 }
             }
         } catch (ControlException e) {
@@ -101,7 +102,7 @@ public final class ExecService {
             } finally {
                 answered.countDown();
             }
-            run(agent, session, true, connection);
+            run(agent, session, true, false, connection);
         }
     }
 
@@ -135,6 +136,9 @@ public final class ExecService {
 
     private static GuestProgram program(
             Operation.Exec exec, ProcessSettings settings, String folder) throws ControlException {
+        if (GuestProgram.RELAY_SCRIPT.equals(exec.script())) {
+            return GuestProgram.relay(List.of());
+        }
         if (exec.script() != null) {
             return GuestProgram.script(exec.script());
         }
@@ -184,6 +188,7 @@ public final class ExecService {
             GuestAgent agent,
             AgentSession session,
             boolean reportsConsumed,
+            boolean relay,
             ControlConnection connection)
             throws IOException, InterruptedException {
         Thread reader = start("input", () -> read(connection, session));
@@ -208,6 +213,8 @@ public final class ExecService {
             connection.close();
         } else if (!agent.serves(session)) {
             fail(connection, "the command was lost because the guest's agent has exited.");
+        } else if (relay) {
+            session.endInput(); // it still delivers what it has received
         } else {
             session.kill(); // the client has disconnected
         }

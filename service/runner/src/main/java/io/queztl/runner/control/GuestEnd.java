@@ -3,6 +3,7 @@ package io.queztl.runner.control;
 import io.queztl.api.control.ControlException;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.ProcessSettings;
+import io.queztl.devices.net.user.UserNetwork;
 import io.queztl.devices.virtio.fs.VirtioFs;
 import io.queztl.linux.Log;
 import io.queztl.runner.agent.AgentSession;
@@ -85,8 +86,26 @@ public final class GuestEnd {
                 .anyMatch(device -> device.tag().equals(share.tag()) && device.isWrittenBack());
     }
 
-    /** Force stops a VM whose root disk is of no further use, unless it {@link #holdsWrites}. */
+    /**
+     * Whether the guest has TCP connections, and its kernel would send their last data and their
+     * ends after a {@link #kill}.
+     */
+    public boolean hasPeers() {
+        return guest.commanded()
+                && (init.isListening() || command != null && agent != null && agent.isReady())
+                && (agent != null && agent.hasRelayed()
+                        || machine.networks().interfaces().stream()
+                                .anyMatch(UserNetwork::hasConnections));
+    }
+
+    /**
+     * Force stops a VM whose root disk is of no further use, unless it {@link #holdsWrites} or
+     * {@link #hasPeers}.
+     */
     public boolean stopIfClean() throws InterruptedException {
+        if (hasPeers()) {
+            return false;
+        }
         if (!writesOutside()) {
             machine.stop();
             return true;

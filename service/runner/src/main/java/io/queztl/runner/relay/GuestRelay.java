@@ -10,7 +10,6 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
@@ -22,9 +21,6 @@ import java.util.concurrent.RejectedExecutionException;
 
 /** One run of the relay program in this process's guest. */
 final class GuestRelay implements AutoCloseable {
-    /** Without further arguments it shares TCP ports; with paths, Unix sockets. */
-    static final List<String> PROGRAM = List.of("/dev/.queztl/agent", "-r");
-
     private static final int MAX_ERRORS = 1000;
 
     private final CompletableFuture<AgentSession> session = new CompletableFuture<>();
@@ -42,8 +38,6 @@ final class GuestRelay implements AutoCloseable {
      */
     void start(GuestAgent agent, List<String> paths, OutputStream out)
             throws ControlException, InterruptedException {
-        List<String> words = new ArrayList<>(PROGRAM);
-        words.addAll(paths);
         OutputStream err =
                 new OutputStream() {
                     @Override
@@ -53,7 +47,7 @@ final class GuestRelay implements AutoCloseable {
                         }
                     }
                 };
-        session.complete(agent.start(new GuestProgram(words, List.of(), "/", "", null), out, err));
+        session.complete(agent.start(GuestProgram.relay(paths), out, err));
     }
 
     void send(RelayFrame frame) {
@@ -93,6 +87,13 @@ final class GuestRelay implements AutoCloseable {
                             .replaceAll("^queztl: |\\.\\s*$|\\p{Cc}", "");
             throw new IOException(said);
         }
+    }
+
+    /** Its peer is gone. The program closes its ports, and ends when it has delivered all data. */
+    void release() throws InterruptedException {
+        AgentSession running = session.join();
+        running.endInput();
+        running.close();
     }
 
     /** Ends the program, so that its sockets are free for the next. */

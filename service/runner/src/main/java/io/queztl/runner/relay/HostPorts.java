@@ -46,7 +46,8 @@ final class HostPorts implements HostRelay.Targets, Closeable {
     /**
      * @param tables the folder {@code /proc/net}
      */
-    HostPorts(Consumer<RelayFrame> guest, Path tables, Consumer<String> problems) {
+    HostPorts(Consumer<RelayFrame> guest, Path tables, Consumer<String> problems)
+            throws IOException {
         this.guest = guest;
         this.tables = tables;
         this.problems = problems;
@@ -72,7 +73,7 @@ final class HostPorts implements HostRelay.Targets, Closeable {
             ofHost = now;
             ByteBuffer ports = RelayFrame.buffer(now.size() * Integer.BYTES);
             now.keySet().forEach(ports::putInt);
-            guest.accept(new RelayFrame(0, RelayFrame.PORTS, ports.flip()));
+            guest.accept(new RelayFrame(RelayFrame.VERSION, RelayFrame.PORTS, ports.flip()));
         }
         follow();
     }

@@ -1,35 +1,100 @@
 package io.queztl.runner.relay;
 
+import io.queztl.devices.net.user.ChunkPool;
+import io.queztl.devices.net.user.ClosingSockets;
+import io.queztl.devices.net.user.HostLoop;
+import io.queztl.devices.net.user.StreamBuffer;
+import io.queztl.linux.ForeignErrors;
 import io.queztl.linux.Log;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
+import java.nio.channels.SelectionKey;
 import java.nio.channels.SocketChannel;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
- * One connection between a socket of the host and the guest's relay. One thread writes the socket
- * and owns it; a second one reads it. Frames from the guest never wait for either.
+ * One connection between a socket of the host and the guest's relay. It never blocks, and keeps no
+ * frames for the guest: {@link #next} makes each when it can be sent. Guarded by the loop's lock.
  */
-final class RelayConnection {
-    private final int id;
-    private final Consumer<RelayFrame> guest;
-
-    // guarded by this
-    private final ByteArrayOutputStream unwritten = new ByteArrayOutputStream();
-    private long guestMaySend = RelayFrame.WINDOW;
-    private long room = RelayFrame.WINDOW;
-    private boolean guestEnded;
-    private boolean guestClosed;
-    private boolean readAll;
+final class RelayConnection implements HostLoop.Handler {
+    /** More than the two sockets of a connection within the guest hold. */
+    private static final int LAST_BYTES = 16 << 20;
 
     /**
-     * @param id as in the frames to the guest
-     * @param guest sends a frame
+     * What the connections of a relay share.
+     *
+     * @param due is called when a connection may have a frame for the guest
      */
-    RelayConnection(int id, Consumer<RelayFrame> guest) {
+    record Parts(
+            HostLoop loop, ChunkPool pool, ClosingSockets closing, Consumer<RelayConnection> due) {}
+
+    /** As in the frames to the guest. */
+    final int id;
+
+    private final Parts parts;
+    private final StreamBuffer unwritten;
+    private @Nullable SelectionKey key;
+    private @Nullable Integer unannounced;
+    private int guestMaySend = RelayFrame.WINDOW;
+    private int granted;
+    private long room = RelayFrame.WINDOW;
+    private boolean guestLast;
+    private boolean guestEnded;
+    private boolean guestClosed;
+    private boolean readable;
+    private boolean readAll;
+    private boolean shut;
+
+    /** Nothing can be written to the socket. */
+    private boolean broken;
+
+    /** The end of what is read from it is no orderly one. */
+    private boolean reset;
+
+    private boolean sentLast;
+    private boolean over;
+
+    /**
+     * @param port of the guest, for a client of the host; null if the guest has opened it
+     */
+    RelayConnection(int id, Parts parts, @Nullable Integer port) {
         this.id = id;
-        this.guest = guest;
+        this.parts = parts;
+        unannounced = port;
+        unwritten = new StreamBuffer(parts.pool(), RelayFrame.WINDOW);
+    }
+
+    /** Whether it has given up its socket, and has no more frames. */
+    boolean isOver() {
+        return over;
+    }
+
+    /** Whether it still waits for {@link #attach}. */
+    boolean isConnecting() {
+        return key == null && !broken;
+    }
+
+    /** Gives it its socket; null if that could not be connected. */
+    void attach(@Nullable SocketChannel socket) {
+        try {
+            if (socket != null && !broken) {
+                // If this process dies, the peer must not take a part for the whole.
+                socket.setOption(StandardSocketOptions.SO_LINGER, 0);
+                key = parts.loop().register(socket, 0, this);
+                write();
+            }
+        } catch (IOException e) {
+            Log.debug(RelayConnection.class, "a relayed socket", e);
+        }
+        if (key == null) {
+            if (socket != null) {
+                parts.loop().close(socket);
+            }
+            fail();
+        }
+        changed();
     }
 
     /**
@@ -37,95 +102,169 @@ final class RelayConnection {
      *
      * @throws IOException if the guest breaks the protocol
      */
-    synchronized void take(RelayFrame frame) throws IOException {
+    void take(RelayFrame frame) throws IOException {
         switch (frame.kind()) {
-            case RelayFrame.DATA -> {
-                guestMaySend -= frame.data().remaining();
-                if (guestMaySend < 0) {
-                    throw new IOException("a connection has exceeded its window");
-                }
-                unwritten.writeBytes(frame.data().array());
-            }
+            case RelayFrame.DATA -> takeData(frame.data());
             case RelayFrame.MORE -> room += Integer.toUnsignedLong(frame.number());
             case RelayFrame.END -> guestEnded = true;
             case RelayFrame.CLOSE -> guestClosed = true;
+            case RelayFrame.LAST -> {
+                guestLast = true;
+                unwritten.widen(LAST_BYTES);
+            }
             default -> throw new IOException("a frame has an unknown kind");
         }
-        notifyAll();
+        write();
+        changed();
     }
 
-    /** Carries both directions until they have ended or the thread is interrupted. */
-    void carry(SocketChannel socket) throws InterruptedException {
-        Thread reader = Thread.ofVirtual().name("queztl-sockets-read").start(() -> read(socket));
+    private void takeData(ByteBuffer data) throws IOException {
+        int bytes = data.remaining();
+        guestMaySend -= bytes;
+        if (guestMaySend < 0) {
+            throw new IOException("a connection has exceeded its window");
+        }
+        if (broken || guestEnded || guestClosed) {
+            return;
+        }
+        int kept = unwritten.put(0, data, data.position(), bytes);
+        unwritten.extend(kept);
+        if (kept < bytes) {
+            Log.warn(
+                    RelayConnection.class,
+                    "a shared connection is reset, because too many peers do not read the guest's data.");
+            broken = reset = readAll = true;
+        }
+    }
+
+    @Override
+    public void ready(SelectionKey ready) {
+        readable |= ready.isReadable();
+        if (ready.isWritable()) {
+            write();
+            // A writable socket takes a window, so a peer that stalls holds no memory here.
+            grant(unwritten.size() == 0);
+        }
+        changed();
+    }
+
+    private void write() {
+        if (key == null || broken) {
+            return;
+        }
+        SocketChannel socket = (SocketChannel) key.channel();
         try {
-            try {
-                write(socket);
-            } catch (IOException e) {
-                // What the other end has sent before it closed is still read.
-                Log.debug(RelayConnection.class, "a write to a relayed socket", e);
-            }
-            synchronized (this) {
-                while (!readAll && !guestClosed) {
-                    wait();
-                }
-            }
-        } finally {
-            reader.interrupt();
-        }
-    }
-
-    private void write(SocketChannel socket) throws IOException, InterruptedException {
-        int written = 0;
-        for (ByteBuffer bytes = next(); bytes.hasRemaining(); bytes = next()) {
-            while (bytes.hasRemaining()) {
-                written += socket.write(bytes);
-            }
-            if (written >= RelayFrame.WINDOW / 2) {
-                synchronized (this) {
-                    guestMaySend += written;
-                }
-                guest.accept(RelayFrame.of(id, RelayFrame.MORE, written));
-                written = 0;
-            }
-        }
-        socket.shutdownOutput();
-    }
-
-    /** Waits for data of the guest; empty at its end. */
-    private synchronized ByteBuffer next() throws InterruptedException {
-        while (unwritten.size() == 0 && !guestEnded && !guestClosed) {
-            wait();
-        }
-        ByteBuffer bytes = ByteBuffer.wrap(unwritten.toByteArray());
-        unwritten.reset();
-        return bytes;
-    }
-
-    private void read(SocketChannel socket) {
-        ByteBuffer bytes = ByteBuffer.allocate(RelayFrame.MAX_DATA);
-        try {
-            while (socket.read(bytes.clear().limit(awaitRoom())) >= 0) {
-                synchronized (this) {
-                    room -= bytes.position();
-                }
-                guest.accept(new RelayFrame(id, RelayFrame.DATA, bytes.flip()));
+            unwritten.write(socket);
+            if (guestEnded && !shut && unwritten.size() == 0) {
+                shut = true;
+                socket.setOption(StandardSocketOptions.SO_LINGER, -1).shutdownOutput();
             }
         } catch (IOException e) {
-            Log.debug(RelayConnection.class, "a read of a relayed socket", e);
-        } catch (InterruptedException e) {
-            return; // the connection is over
-        }
-        guest.accept(RelayFrame.of(id, RelayFrame.END));
-        synchronized (this) {
-            readAll = true;
-            notifyAll();
+            // What the other end has sent before it closed is still read.
+            broken = true;
+            reset |= !ForeignErrors.isBrokenPipe(e);
+            unwritten.close();
         }
     }
 
-    private synchronized int awaitRoom() throws InterruptedException {
-        while (room == 0) {
-            wait();
+    private boolean owesWindow() {
+        return !guestEnded && guestMaySend + granted <= RelayFrame.WINDOW / 2;
+    }
+
+    private void grant(boolean hasRoom) {
+        if (hasRoom && owesWindow()) {
+            granted = RelayFrame.WINDOW - guestMaySend;
         }
-        return (int) Math.min(room, RelayFrame.MAX_DATA);
+    }
+
+    private void fail() {
+        broken = reset = readAll = true;
+        unwritten.close();
+    }
+
+    private void changed() {
+        grant(guestLast && unwritten.space() >= RelayFrame.WINDOW && !parts.pool().scarce());
+        watch();
+        parts.due().accept(this);
+    }
+
+    private void watch() {
+        if (key != null) {
+            boolean writes = !broken && (unwritten.size() > 0 || owesWindow());
+            parts.loop()
+                    .interest(
+                            key,
+                            (readable || readAll ? 0 : SelectionKey.OP_READ)
+                                    | (writes ? SelectionKey.OP_WRITE : 0));
+        }
+    }
+
+    /**
+     * Returns its next frame for the guest; null if it has none for now.
+     *
+     * @param scratch takes the frame's data
+     */
+    @Nullable RelayFrame next(ByteBuffer scratch) {
+        if (over || isConnecting()) {
+            return null;
+        }
+        if (unannounced instanceof Integer port) {
+            unannounced = null;
+            return RelayFrame.of(id, RelayFrame.OPEN, port);
+        }
+        if (guestClosed) {
+            close();
+            return null;
+        }
+        if (granted > 0) {
+            RelayFrame more = RelayFrame.of(id, RelayFrame.MORE, granted);
+            guestMaySend += granted;
+            granted = 0;
+            return more;
+        }
+        if (broken && !sentLast && !readAll) {
+            sentLast = true;
+            return RelayFrame.of(id, RelayFrame.LAST);
+        }
+        RelayFrame read = read(scratch);
+        if (read == null && (broken ? readAll || guestLast : readAll && shut)) {
+            close();
+            return RelayFrame.of(id, RelayFrame.CLOSE);
+        }
+        return read;
+    }
+
+    private @Nullable RelayFrame read(ByteBuffer scratch) {
+        if (key == null || !readable || readAll || room == 0 || guestLast) {
+            return null;
+        }
+        try {
+            scratch.clear().limit((int) Math.min(room, RelayFrame.MAX_DATA));
+            int n = ((SocketChannel) key.channel()).read(scratch);
+            if (n > 0) {
+                room -= n;
+                return new RelayFrame(id, RelayFrame.DATA, scratch.flip());
+            }
+            readAll = n < 0;
+        } catch (IOException e) {
+            Log.debug(RelayConnection.class, "a read of a relayed socket", e);
+            fail();
+        }
+        readable = false;
+        watch();
+        return readAll && !reset ? RelayFrame.of(id, RelayFrame.END) : null;
+    }
+
+    /** The host's peer still receives the guest's data, and then its end or a reset. */
+    void close() {
+        if (over) {
+            return;
+        }
+        over = true;
+        if (key == null) {
+            fail();
+        } else {
+            parts.closing().add(key, unwritten, guestEnded && !broken);
+        }
     }
 }

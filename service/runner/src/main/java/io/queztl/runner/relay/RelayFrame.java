@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * | connection [4] | length [3] | kind [1] | data |
  * </pre>
  *
- * @param connection with {@link #OWN} if the sender has opened it; 0 for {@link #PORTS}
+ * @param connection with {@link #OWN} if the sender has opened it
  */
 record RelayFrame(int connection, int kind, ByteBuffer data) {
     /**
@@ -32,8 +32,19 @@ record RelayFrame(int connection, int kind, ByteBuffer data) {
     /** No more data follows. */
     static final int END = 5;
 
-    /** No more data follows, and the sender takes none. */
+    /** No more data follows, and the sender takes none. It is a reset unless {@link #END} came. */
     static final int CLOSE = 6;
+
+    /** The sender's socket is dead: the receiver takes the rest, whatever its own peer reads. */
+    static final int LAST = 7;
+
+    /** Asks for {@link #FLUSHED}, which shows that all frames before it have arrived. */
+    static final int FLUSH = 8;
+
+    static final int FLUSHED = 9;
+
+    /** In place of a connection in {@link #PORTS}; 0 from a relay that knows only kinds up to 6. */
+    static final int VERSION = 1;
 
     static final int OWN = 0x8000_0000;
     static final int HEADER = 8;

@@ -11,6 +11,7 @@ import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.linux.Log;
 import io.queztl.runner.agent.GuestAgent;
+import io.queztl.runner.agent.GuestProgram;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
 import java.io.IOException;
@@ -19,9 +20,11 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Future;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,6 +44,8 @@ public final class Relays implements AutoCloseable {
     private final Consumer<String> log;
     private final List<Thread> threads = new ArrayList<>();
     private final Set<String> reported = new HashSet<>(); // guarded by this
+    private volatile @Nullable HostRelay ofSockets;
+    private volatile @Nullable HostRelay ofPorts;
 
     /** Starts a relay and serves it until it ends. */
     private interface Run {
@@ -125,6 +130,7 @@ public final class Relays implements AutoCloseable {
     private void serveSockets(GuestRelay relay, BoundSockets sockets, List<String> paths)
             throws IOException, ControlException, InterruptedException {
         try (HostRelay host = new HostRelay(relay::send, sockets)) {
+            ofSockets = host;
             relay.start(agent, paths, host);
             while (true) {
                 relay.await(TURN);
@@ -135,6 +141,7 @@ public final class Relays implements AutoCloseable {
     private void serveHost(GuestRelay relay)
             throws IOException, ControlException, InterruptedException {
         try (HostPorts ports = new HostPorts(relay::send, Path.of("/proc/net"), this::report)) {
+            ofPorts = ports.relay();
             relay.start(agent, List.of(), ports.relay());
             while (true) {
                 ports.scan();
@@ -157,8 +164,7 @@ public final class Relays implements AutoCloseable {
             return; // it is starting
         }
         try (ControlClient client = ControlClient.connect(sockets, vm.title())) {
-            Operations.ask(
-                    client, Operation.Exec.script("exec " + String.join(" ", GuestRelay.PROGRAM)));
+            Operations.ask(client, Operation.Exec.script(GuestProgram.RELAY_SCRIPT));
             relay.start(agent, List.of(), ExecFrames.stream(client.connection(), ExecFrames.INPUT));
             Thread reader =
                     Thread.ofVirtual()
@@ -167,6 +173,7 @@ public final class Relays implements AutoCloseable {
             while (reader.isAlive()) {
                 relay.await(TURN);
             }
+            relay.release();
         }
     }
 
@@ -193,8 +200,10 @@ public final class Relays implements AutoCloseable {
         }
     }
 
+    /** On return, the host's sockets are in {@code ClosingSockets}. Any thread may call. */
     @Override
     public void close() {
+        Stream.of(ofSockets, ofPorts).filter(Objects::nonNull).forEach(HostRelay::close);
         threads.forEach(Thread::interrupt);
     }
 }

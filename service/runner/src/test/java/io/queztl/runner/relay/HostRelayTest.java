@@ -18,6 +18,7 @@ import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -56,7 +57,7 @@ class HostRelayTest {
                 .bind(UnixDomainSocketAddress.of(folder.resolve(name)));
     }
 
-    private HostRelay relay(String socket) {
+    private HostRelay relay(String socket) throws IOException {
         return new HostRelay(
                 this::receive,
                 new BoundSockets(
@@ -131,6 +132,37 @@ class HostRelayTest {
     }
 
     @Test
+    void manyPeersThatReadAfterTheGuestsEnd_getAllData() throws Exception {
+        byte[] block = new byte[RelayFrame.MAX_DATA];
+        int blocks = 40;
+        List<SocketChannel> peers = new ArrayList<>();
+        try (ServerSocketChannel server = server("s");
+                HostRelay relay = relay("s")) {
+            for (int i = 0; i < 600; i++) {
+                relay.write(RelayFrame.of(FIRST + i, RelayFrame.OPEN, 0).encoded());
+                peers.add(server.accept());
+            }
+            relay.write(RelayFrame.of(FIRST, RelayFrame.LAST).encoded());
+            for (int i = 0, room = RelayFrame.WINDOW; i < blocks; i++, room -= block.length) {
+                while (room < block.length) {
+                    room += toGuest.take().number();
+                }
+                relay.write(data(FIRST, block, 0, block.length));
+            }
+            for (int i = 0; i < peers.size(); i++) {
+                relay.write(data(FIRST + i, block, 0, 1));
+                relay.write(RelayFrame.of(FIRST + i, RelayFrame.END).encoded());
+            }
+        }
+        for (int i = 0; i < peers.size(); i++) {
+            try (SocketChannel peer = peers.get(i)) {
+                assertThat(Channels.newInputStream(peer).readAllBytes())
+                        .hasSize(i == 0 ? blocks * block.length + 1 : 1);
+            }
+        }
+    }
+
+    @Test
     void socketThatIsNotBound_orIsReplacedByALink_isNotConnected() throws Exception {
         try (ServerSocketChannel other = server("other");
                 HostRelay relay = relay("s")) {
@@ -150,7 +182,6 @@ class HostRelayTest {
 
     @Test
     void guestThatBreaksTheProtocol_failsTheWrite() throws Exception {
-        CompletableFuture<SocketChannel> never = new CompletableFuture<>();
         byte[] open = RelayFrame.of(FIRST, RelayFrame.OPEN, 0).encoded();
         byte[] most = data(FIRST, new byte[RelayFrame.MAX_DATA], 0, RelayFrame.MAX_DATA);
         Map<String, List<byte[]>> cases =
@@ -160,8 +191,11 @@ class HostRelayTest {
                         "unknown kind", List.of(open, RelayFrame.of(FIRST, 99).encoded()),
                         "no number", List.of(RelayFrame.of(FIRST, RelayFrame.OPEN).encoded()),
                         "too long", List.of(new byte[] {0, 0, 0, 0, -1, -1, -1, RelayFrame.DATA}));
-        cases.forEach((reason, frames) -> {
-            try (HostRelay relay = new HostRelay(_ -> {}, _ -> never.join())) {
+        for (String reason : cases.keySet()) {
+            List<byte[]> frames = Objects.requireNonNull(cases.get(reason));
+            CompletableFuture<SocketChannel> late = new CompletableFuture<>();
+            try (ServerSocketChannel server = server(reason);
+                    HostRelay relay = new HostRelay(_ -> {}, _ -> late.join())) {
                 assertThatThrownBy(
                                 () -> {
                                     for (byte[] frame : frames) {
@@ -169,8 +203,9 @@ class HostRelayTest {
                                     }
                                 })
                         .hasMessageContaining(reason);
+                late.complete(SocketChannel.open(server.getLocalAddress()));
             }
-        });
+        }
     }
 
     /** Writes a table as a little-endian kernel does. */
@@ -224,12 +259,14 @@ class HostRelayTest {
                         .contains("cannot listen on port " + port);
             }
             ports.scan();
-            assertThat(toGuest.take()).isEqualTo(RelayFrame.of(0, RelayFrame.PORTS));
+            assertThat(toGuest.take())
+                    .isEqualTo(RelayFrame.of(RelayFrame.VERSION, RelayFrame.PORTS));
             table("tcp", "0100007F:%04X 0A".formatted(port));
             ports.scan();
             try (Socket client = new Socket(LOOPBACK, port)) {
                 assertThat(toGuest.take()).isEqualTo(RelayFrame.of(FIRST, RelayFrame.OPEN, port));
                 ports.relay().write(data(1, new byte[] {7}, 0, 1));
+                ports.relay().write(RelayFrame.of(1, RelayFrame.END).encoded());
                 ports.relay().write(RelayFrame.of(1, RelayFrame.CLOSE).encoded());
                 assertThat(client.getInputStream().readAllBytes()).containsExactly(7);
             }

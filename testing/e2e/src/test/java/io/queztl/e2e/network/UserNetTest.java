@@ -18,6 +18,7 @@ import java.nio.file.Path;
 import java.security.DigestOutputStream;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.Random;
@@ -76,14 +77,15 @@ class UserNetTest {
         return HexFormat.of().formatHex(digest.digest());
     }
 
-    /** Takes what comes until its end; the result is its MD5. */
-    private static CompletableFuture<String> sink(ServerSocket server) {
+    /** After a delay, takes what comes until its end; the result is its MD5. */
+    private static CompletableFuture<String> sink(ServerSocket server, Duration delay) {
         CompletableFuture<String> sum = new CompletableFuture<>();
         Thread.ofVirtual()
                 .start(() -> {
                     try (Socket s = server.accept()) {
+                        Thread.sleep(delay);
                         sum.complete(sum(s.getInputStream()));
-                    } catch (IOException e) {
+                    } catch (IOException | InterruptedException e) {
                         sum.completeExceptionally(e);
                     }
                 });
@@ -106,9 +108,11 @@ class UserNetTest {
     @Test
     void guest_getsAddressPingsAndMovesDataBothWays() throws Exception {
         try (ServerSocket web = new ServerSocket(0, 5, LOOPBACK);
-                ServerSocket sink = new ServerSocket(0, 5, LOOPBACK)) {
+                ServerSocket sink = new ServerSocket(0, 5, LOOPBACK);
+                ServerSocket late = new ServerSocket(0, 5, LOOPBACK)) {
             CompletableFuture<String> served = serve(web, SMALL);
-            CompletableFuture<String> taken = sink(sink);
+            CompletableFuture<String> taken = sink(sink, Duration.ZERO);
+            CompletableFuture<String> afterExit = sink(late, Duration.ofSeconds(2));
             String script =
                     """
                     ip -4 -o addr show eth0 | grep -o 'inet [^ ]*'; cat /etc/resolv.conf
@@ -122,8 +126,11 @@ class UserNetTest {
                     done
                     wget -q -O /tmp/f http://10.0.2.2:%d/ && md5sum </tmp/f
                     nc 10.0.2.2 %d </tmp/f
+                    head -c 5000000 /tmp/f | md5sum
+                    nc 10.0.2.2 %d -e head -c 5000000 /tmp/f
                     """
-                            .formatted(web.getLocalPort(), sink.getLocalPort());
+                            .formatted(
+                                    web.getLocalPort(), sink.getLocalPort(), late.getLocalPort());
             Queztl.Result result = run("user,host-access", script);
             assertThat(result.status()).as(result.err() + result.out()).isZero();
             String sum = served.get(600, TimeUnit.SECONDS);
@@ -131,6 +138,7 @@ class UserNetTest {
                     .contains("inet 10.0.2.15/24", "nameserver 10.0.2.3", "own IPv6: 1", sum)
                     .doesNotContain("lost");
             assertThat(taken.get(600, TimeUnit.SECONDS)).isEqualTo(sum);
+            assertThat(result.out()).contains(afterExit.get(600, TimeUnit.SECONDS));
         }
     }
 

@@ -205,7 +205,7 @@ final class PortMesh implements AutoCloseable {
                 welcome(peer);
                 return;
             }
-            boolean sent = peer.stream.flush();
+            flush(peer); // a peer that has just left may still have packets to be read
             if (!peer.stream.read()) {
                 throw new ClosedChannelException();
             }

@@ -5,7 +5,7 @@ import java.util.ArrayDeque;
 import org.jspecify.annotations.Nullable;
 
 /** Pieces of memory for {@link StreamBuffer}s, as many as allowed. Guarded by the stack's lock. */
-final class ChunkPool {
+public final class ChunkPool {
     /** Bytes of a chunk; what a stream of one byte takes. */
     static final int CHUNK = 64 << 10;
 
@@ -14,7 +14,8 @@ final class ChunkPool {
     private final int size;
     private int made;
 
-    ChunkPool(int bytes) {
+    /** Creates a pool that grows to so many bytes. */
+    public ChunkPool(int bytes) {
         this(Math.max(2, bytes / CHUNK), CHUNK);
     }
 
@@ -51,7 +52,7 @@ final class ChunkPool {
      * Whether streams must stop buffering for receivers that do not read. The rest of the pool is
      * for the windows that are already advertised, and for data in flight.
      */
-    boolean scarce() {
+    public boolean scarce() {
         return used() >= most / 3;
     }
 

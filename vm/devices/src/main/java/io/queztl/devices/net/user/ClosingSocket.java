@@ -34,12 +34,7 @@ final class ClosingSocket implements HostLoop.Lingering {
     private boolean inputEnded;
     private long discarded;
 
-    /**
-     * Takes a connection's socket over.
-     *
-     * @param rest what the socket has not taken yet
-     * @param orderly whether the peer then sees the end of the data, and no reset
-     */
+    /** See {@link ClosingSockets#add}. */
     ClosingSocket(
             HostLoop loop,
             SelectionKey key,

@@ -15,8 +15,9 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The {@link ClosingSocket}s of a network, which its thread continues to serve after the network
- * has closed. A process waits for them before it ends. Instances are guarded by the stack's lock.
+ * The {@link ClosingSocket}s of a network or a relay, which its thread continues to serve after
+ * that has closed. A process waits for them before it ends. Instances are guarded by the stack's
+ * lock.
  */
 public final class ClosingSockets {
     /** How long a peer has to take the last bytes of a connection. */
@@ -42,7 +43,8 @@ public final class ClosingSockets {
     private long nextCheck = HostLoop.NEVER;
     private volatile boolean needsProcess;
 
-    ClosingSockets(HostLoop loop) {
+    /** Creates an empty set, whose {@link #expire} the loop's work must call. */
+    public ClosingSockets(HostLoop loop) {
         this.loop = loop;
     }
 
@@ -73,12 +75,18 @@ public final class ClosingSockets {
         return true;
     }
 
-    int size() {
+    /** How many sockets are still open. */
+    public int size() {
         return all.size();
     }
 
-    /** See {@link ClosingSocket#ClosingSocket}. */
-    void add(SelectionKey key, StreamBuffer rest, boolean orderly) {
+    /**
+     * Takes a connection's socket over.
+     *
+     * @param rest what the socket has not taken yet
+     * @param orderly whether the peer then sees the end of the data, and no reset
+     */
+    public void add(SelectionKey key, StreamBuffer rest, boolean orderly) {
         if (scratch == null) {
             scratch = ByteBuffer.allocateDirect(ChunkPool.CHUNK);
         }
@@ -95,14 +103,14 @@ public final class ClosingSockets {
     }
 
     /** The network has closed. */
-    void linger() {
+    public void linger() {
         if (!all.isEmpty()) {
             LINGERING.add(this);
         }
     }
 
     /** Closes those that are done or out of time; returns when to do that again. */
-    long expire(long now) {
+    public long expire(long now) {
         if (now < nextCheck) {
             return nextCheck;
         }

@@ -16,7 +16,7 @@ import java.util.function.LongUnaryOperator;
  * <p>Other threads work with sockets too, with the lock held; what they change in a selection is
  * seen by the thread at once, because it is woken if it sleeps.
  */
-final class HostLoop {
+public final class HostLoop {
     /** A deadline that does not come. */
     static final long NEVER = Long.MAX_VALUE;
 
@@ -24,7 +24,7 @@ final class HostLoop {
     private static final long JOIN_MILLIS = 2_000;
 
     /** What a socket belongs to; the attachment of its key. */
-    interface Handler {
+    public interface Handler {
         /** The socket is ready for some of what it waits for. With the lock held. */
         void ready(SelectionKey key);
     }
@@ -33,12 +33,14 @@ final class HostLoop {
     interface Lingering extends Handler {}
 
     /** What is done with the lock held, whenever the thread wakes. */
-    interface Work {
+    public interface Work {
         /** Does what the time has come for, and sends what is to be sent. */
         void run(long now);
     }
 
-    final ReentrantLock lock = new ReentrantLock();
+    /** Guards all that the thread serves. */
+    public final ReentrantLock lock = new ReentrantLock();
+
     private final Selector selector;
     private volatile long start = System.nanoTime();
     private final Thread thread;
@@ -50,13 +52,15 @@ final class HostLoop {
     private Work work; // guarded by lock
     private long faults;
 
-    HostLoop(Work work) throws IOException {
+    /** Creates the loop, whose thread has yet to {@link #start}. */
+    public HostLoop(Work work) throws IOException {
         this.work = work;
         selector = Selector.open();
         thread = Thread.ofPlatform().daemon().name("queztl-net").unstarted(this::loop);
     }
 
-    void start() {
+    /** Starts the thread. */
+    public void start() {
         thread.start();
     }
 
@@ -78,7 +82,7 @@ final class HostLoop {
     }
 
     /** Has {@link Work} run at this time at the latest. */
-    void wakeAt(long time) {
+    public void wakeAt(long time) {
         if (time < deadline) {
             deadline = time;
             wake();
@@ -86,7 +90,7 @@ final class HostLoop {
     }
 
     /** Clears the deadline set by {@link #wakeAt}. */
-    void clearDeadline() {
+    public void clearDeadline() {
         deadline = NEVER;
     }
 
@@ -96,7 +100,7 @@ final class HostLoop {
     }
 
     /** Waits for a socket, which is made non-blocking. */
-    SelectionKey register(SelectableChannel channel, int operations, Handler handler)
+    public SelectionKey register(SelectableChannel channel, int operations, Handler handler)
             throws IOException {
         channel.configureBlocking(false);
         SelectionKey key = channel.register(selector, operations, handler);
@@ -105,7 +109,7 @@ final class HostLoop {
     }
 
     /** Changes what is waited for. */
-    void interest(SelectionKey key, int operations) {
+    public void interest(SelectionKey key, int operations) {
         if (key.isValid() && key.interestOps() != operations) {
             key.interestOps(operations);
             wake();
@@ -113,7 +117,7 @@ final class HostLoop {
     }
 
     /** Closes a socket, whose file the selection must let go too. */
-    void close(SelectableChannel channel) {
+    public void close(SelectableChannel channel) {
         try {
             channel.close();
         } catch (IOException e) {
@@ -246,7 +250,7 @@ final class HostLoop {
      * @param lingering replaces the {@link Work}, and returns when to call it again; the thread
      *     ends when that is {@link #NEVER}
      */
-    void close(LongUnaryOperator lingering) {
+    public void close(LongUnaryOperator lingering) {
         lock.lock();
         try {
             work = now -> deadline = lingering.applyAsLong(now);

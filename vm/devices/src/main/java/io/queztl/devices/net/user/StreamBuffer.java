@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * counted from the stream's start, and behind the tail possibly pieces that came too early. Memory
  * comes from the pool when bytes do and goes back when they have gone.
  */
-final class StreamBuffer {
+public final class StreamBuffer {
     private static final int CHUNK = ChunkPool.CHUNK;
 
     private final ChunkPool pool;
@@ -24,29 +24,36 @@ final class StreamBuffer {
     private boolean early;
 
     /**
+     * Creates an empty buffer.
+     *
      * @param capacity the most bytes from the head on
      */
-    StreamBuffer(ChunkPool pool, int capacity) {
+    public StreamBuffer(ChunkPool pool, int capacity) {
         this.pool = pool;
         this.capacity = capacity;
         chunks = new ByteBuffer[capacity / CHUNK + 2];
     }
 
     /** Raises the capacity. */
-    void widen(int wider) {
+    public void widen(int wider) {
+        if (wider <= capacity) {
+            return;
+        }
         @Nullable ByteBuffer[] before = chunks;
-        capacity = Math.max(capacity, wider);
+        capacity = wider;
         chunks = new ByteBuffer[capacity / CHUNK + 2];
         for (long i = head / CHUNK; i < head / CHUNK + before.length; i++) {
             chunks[(int) (i % chunks.length)] = before[(int) (i % before.length)];
         }
     }
 
-    int size() {
+    /** The bytes from the head to the tail. */
+    public int size() {
         return (int) (tail - head);
     }
 
-    int space() {
+    /** The bytes that fit behind the tail. */
+    public int space() {
         return capacity - size();
     }
 
@@ -111,7 +118,7 @@ final class StreamBuffer {
      *
      * @return the number of bytes written, which are removed from the buffer
      */
-    int write(GatheringByteChannel channel) throws IOException {
+    public int write(GatheringByteChannel channel) throws IOException {
         int total = 0;
         while (tail > head) {
             ByteBuffer chunk = chunks[index(head)];
@@ -137,7 +144,7 @@ final class StreamBuffer {
      *
      * @return how many found memory
      */
-    int put(int distance, ByteBuffer source, int at, int bytes) {
+    public int put(int distance, ByteBuffer source, int at, int bytes) {
         long position = tail + distance;
         int done = 0;
         while (done < bytes) {
@@ -156,7 +163,7 @@ final class StreamBuffer {
     }
 
     /** Moves the tail over bytes that were {@link #put} there. */
-    void extend(int bytes) {
+    public void extend(int bytes) {
         tail += bytes;
     }
 
@@ -210,7 +217,7 @@ final class StreamBuffer {
     }
 
     /** Gives back all memory. */
-    void close() {
+    public void close() {
         for (int i = 0; i < chunks.length; i++) {
             ByteBuffer chunk = chunks[i];
             if (chunk != null) {

@@ -557,6 +557,16 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
         loop.wake();
     }
 
+    /** Whether the guest has a TCP connection, to the outside or to another VM. */
+    public boolean hasConnections() {
+        loop.lock.lock();
+        try {
+            return tcp.size() > 0 || !networks.connections().isEmpty();
+        } finally {
+            loop.lock.unlock();
+        }
+    }
+
     /** Returns the operations for a live migration. */
     public StackMigration migration() {
         return new StackMigration(

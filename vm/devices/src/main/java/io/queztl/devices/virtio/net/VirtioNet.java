@@ -200,6 +200,18 @@ public final class VirtioNet extends VirtioDevice implements Snapshottable<Virti
         } while (ring.enableNotifications());
     }
 
+    /** Sends the packets that a guest has left in its queues when it powered off. */
+    public void sendRest() {
+        for (int pair = 0; pair < pairs; pair++) {
+            int queue = 2 * pair + 1;
+            for (int sent = 0; sent < QUEUE_SIZE && queue != controlQueue(); sent += BATCH) {
+                if (withQueue(queue, ring -> process(queue, ring))) {
+                    processed(queue);
+                }
+            }
+        }
+    }
+
     /** What one transmit queue needs. */
     private final class Sender {
         private final int pair;
