@@ -218,7 +218,7 @@ void prepare_memory(const char *settings)
     SYS(mknod, REQUESTS, S_IFIFO | 0600, 0);
     const char *at = settings;
     on_demand = next_setting(&at, 'd') != 0;
-    asks_host = on_demand || next_setting(&settings, 'o');
+    asks_host = on_demand || next_setting(&settings, 't');
     if (!asks_host) return;
     /*
      * Inside a system call, memory.high applies only to allocations that may sleep. By default those

@@ -48,13 +48,13 @@ public record CgroupLimits(long memoryBytes, long cpuPercent, long elasticBytes)
                 + cpuMax()
                 + (memoryBytes == 0
                         ? ",mmemory.high=max,d,"
-                        : elasticBytes == 0 ? "," : ",mmemory.high=max,o,");
+                        : elasticBytes == 0 ? "," : ",mmemory.high=max,t,");
     }
 
     /** Returns the agent's settings for a command with these limits in place of its own. */
     public String replaceIn(String settings) {
         return settings.replaceFirst(
-                "mmemory.max=[^,]*,mcpu.max=[^,]*,(mmemory.high=max,[do],)?", encoded());
+                "mmemory.max=[^,]*,mcpu.max=[^,]*,(mmemory.high=max,[dt],)?", encoded());
     }
 
     /** Returns a script that updates them in a running container, and does nothing elsewhere. */
