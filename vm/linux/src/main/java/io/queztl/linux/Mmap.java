@@ -254,6 +254,19 @@ public final class Mmap {
         return MADVISE.once(pages.address(), pages.byteSize(), MADV_COLLAPSE) == 0;
     }
 
+    /**
+     * Maps a part of a file shared and writable, and has the file system allocate it. An access
+     * causes an {@link InternalError} if the file has been truncated since.
+     *
+     * @throws LinuxException when the kernel refuses, which it always does before Linux 5.14
+     */
+    public static MemorySegment forStores(HostFile file, long offset, long bytes, Arena arena) {
+        long skipped = offset % pageSize();
+        MemorySegment pages = device(file.descriptor(), offset - skipped, skipped + bytes, arena);
+        MADVISE.call(pages.address(), pages.byteSize(), MADV_POPULATE_WRITE);
+        return pages.asSlice(skipped);
+    }
+
     /** Maps a part of a device shared, readable and writable. */
     static MemorySegment device(int descriptor, long offset, long bytes, Arena arena) {
         long address = MMAP.call(0, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, descriptor, offset);

@@ -19,13 +19,22 @@ public final class InputGate {
     public interface Refresh {
         /**
          * Whether it is done for the changes that were noticed up to a time of {@link
-         * System#nanoTime}; if not, it begins. The result becomes true within a few seconds.
+         * System#nanoTime}; if not, it begins.
+         *
+         * @param patience for how many nanoseconds the guest may make no progress before it counts
+         *     as done
          */
-        boolean isDone(long time);
+        boolean isDone(long time, long patience);
     }
 
     /** The longest wait, for a guest whose clock is paused or slowed. */
     private static final long LIMIT_NANOS = 400_000_000;
+
+    /** How long input waits for a refresh that makes no progress. */
+    private static final long PATIENCE_NANOS = 2_000_000_000;
+
+    /** Longer than Linux takes to write a dirty page back by itself. */
+    private static final long PATIENCE_FOR_STORES_NANOS = 60_000_000_000L;
 
     private static final long STEP_NANOS = 5_000_000;
 
@@ -33,6 +42,7 @@ public final class InputGate {
     private final List<Runnable> checks = new CopyOnWriteArrayList<>();
     private final List<Refresh> refreshes = new CopyOnWriteArrayList<>();
     private final List<BooleanSupplier> writeBacks = new CopyOnWriteArrayList<>();
+    private final List<BooleanSupplier> stores = new CopyOnWriteArrayList<>();
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private final AtomicLong closedUntil = new AtomicLong();
 
@@ -72,9 +82,20 @@ public final class InputGate {
         refreshes.add(refresh);
     }
 
-    /** Adds a share's part of {@link #requestWriteBack}; it must not wait. */
-    public void addWriteBack(BooleanSupplier request) {
-        writeBacks.add(request);
+    /** Adds a share's parts of {@link #requestWriteBack} and {@link #hasStores}; none may wait. */
+    public void addStores(BooleanSupplier requestWriteBack, BooleanSupplier hasStores) {
+        writeBacks.add(requestWriteBack);
+        stores.add(hasStores);
+    }
+
+    /** Whether the guest is known to have stores to mappings that the host lacks, in any share. */
+    public boolean hasStores() {
+        return stores.stream().anyMatch(BooleanSupplier::getAsBoolean);
+    }
+
+    /** Whether the write-backs that were requested up to a time are done. */
+    public boolean isWrittenBack(long time) {
+        return isRefreshed(time, hasStores() ? PATIENCE_FOR_STORES_NANOS : PATIENCE_NANOS);
     }
 
     /**
@@ -96,9 +117,13 @@ public final class InputGate {
 
     /** Whether each {@link Refresh#isDone}. */
     public boolean isRefreshed(long time) {
+        return isRefreshed(time, PATIENCE_NANOS);
+    }
+
+    private boolean isRefreshed(long time, long patience) {
         boolean all = true;
         for (Refresh refresh : refreshes) {
-            all &= refresh.isDone(time);
+            all &= refresh.isDone(time, patience);
         }
         return all;
     }

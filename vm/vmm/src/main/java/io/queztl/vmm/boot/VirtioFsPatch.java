@@ -11,7 +11,7 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Changes the virtio-fs driver of a loaded Linux 6.12 in three ways ({@code
+ * Changes the virtio-fs driver of a loaded Linux 6.12 in four ways ({@code
  * docs/inside/share-cache.md}). The new code is written into the padding between the kernel's
  * functions.
  *
@@ -21,6 +21,7 @@ import java.util.Set;
  *
  * <pre>
  * queue = &amp;((struct virtio_fs *) vq-&gt;vdev-&gt;priv)-&gt;vqs[vq-&gt;index];
+ * queue-&gt;fud-&gt;fc-&gt;iq.reqctr |= PATCHED;
  * if (queue-&gt;fud-&gt;fc-&gt;active_background) return virtqueue_notify(vq);
  * virtqueue_disable_cb(vq);
  * virtqueue_notify(vq);
@@ -34,8 +35,17 @@ import java.util.Set;
  * <p><b>Mappings.</b> FUSE's operations {@code mmap} and {@code mprotect} begin with this:
  *
  * <pre>
- * if (is_virtio_fs(file) &amp;&amp; flags &amp; VM_MAYSHARE &amp;&amp; fuse_file_ioctl(file, MAPPED, flags) == 1)
+ * if (is_virtio_fs(file) &amp;&amp; flags &amp; VM_MAYSHARE
+ *         &amp;&amp; fuse_file_ioctl(file, MAPPED, place_of_inode | flags &amp; VM_WRITE) == 1)
  *     invalidate_inode_pages2(file-&gt;f_mapping);
+ * </pre>
+ *
+ * <p><b>Appends.</b> Unless one request is certain to append it all, {@code write_iter} does this:
+ *
+ * <pre>
+ * fuse_file_ioctl(file, APPENDING, count);
+ * result = fuse_file_write_iter(iocb, from);
+ * return result == count ? result : fuse_file_ioctl(file, APPENDED, result);
  * </pre>
  *
  * <p><b>Locks on directories.</b> FUSE's directories get the operation {@code flock}:
@@ -57,6 +67,13 @@ final class VirtioFsPatch {
                     "virtio_fs_vq",
                     "fuse_dev",
                     "fuse_conn",
+                    "fuse_iqueue",
+                    "fuse_file",
+                    "fuse_inode",
+                    "address_space",
+                    "xarray",
+                    "kiocb",
+                    "iov_iter",
                     "file",
                     "inode",
                     "super_block",
@@ -69,7 +86,13 @@ final class VirtioFsPatch {
     /** Linux may write the accounting of its call depth before a function. */
     private static final int PREFIX_BYTES = 16;
 
-    private static final int ROOM_BYTES = 512;
+    private static final int ROOM_BYTES = 1024;
+
+    /** The most data of a request. Each segment of a write may waste two partial pages of it. */
+    private static final int REQUEST_BYTES = 1 << 20, SEGMENT_SHIFT = 13;
+
+    /** From {@code attr_version} to {@code writepages} in {@code struct fuse_inode}. */
+    private static final int TO_PENDING_WRITES = 96;
 
     /** The first instruction of a function that is called through a pointer. */
     private static final String ENDBR64 = "f30f1efa";
@@ -140,6 +163,13 @@ final class VirtioFsPatch {
                         "file_operations",
                         "mmap",
                         text.virtual() + fuseMmap);
+        long fuseWrite = symbol("fuse_file_write_iter").start();
+        long write =
+                operation(
+                        "fuse_file_operations",
+                        "file_operations",
+                        "write_iter",
+                        text.virtual() + fuseWrite);
         long mprotect = operation("fuse_file_vm_ops", "vm_operations_struct", "mprotect", 0);
         long flock = operation("fuse_dir_operations", "file_operations", "flock", 0);
 
@@ -149,6 +179,7 @@ final class VirtioFsPatch {
                 Map.of(
                         mmap, assembleMmap(announce, fuseMmap),
                         mprotect, assembleMprotect(announce),
+                        write, assembleWrite(fuseWrite),
                         flock, assembleFlock());
         memory.write(physical + room, code.array(), 0, code.position());
         memory.write32(physical + call + 1, (int) (room + PREFIX_BYTES - (call + CALL_BYTES)));
@@ -176,6 +207,8 @@ final class VirtioFsPatch {
         emit("4801c8"); // add rax, rcx
         emit("488b88").putInt(offset("virtio_fs_vq", "fud")); // mov rcx, [rax + ...]
         emit("488b89").putInt(offset("fuse_dev", "fc")); // mov rcx, [rcx + ...]
+        int counter = offset("fuse_conn", "iq") + offset("fuse_iqueue", "reqctr");
+        emit("8089").putInt(counter + 7).put((byte) (VirtioFs.PATCHED >>> 56)); // or [rcx + ...]
         emit("8b89").putInt(offset("fuse_conn", "active_background")); // mov ecx, [rcx + ...]
         emit("85c9"); // test ecx, ecx
         branch("0f85", notify); // jnz
@@ -197,6 +230,11 @@ final class VirtioFsPatch {
         branch("0f85", done); // jne
         emit("f6c280"); // test dl, VM_MAYSHARE
         branch("0f84", done); // jz
+        emit("83e202"); // and edx, VM_WRITE
+        emit("480397").putInt(offset("file", "f_mapping")); // add rdx, [rdi + ...]
+        branch("482b15", symbol("page_offset_base").start()); // sub rdx, [rip + ...]
+        emit("48b8").putLong(placeFromMapping()); // mov rax, ...
+        emit("4801c2"); // add rdx, rax
         emit("57be").putInt(VirtioFs.MAPPED); // push rdi; mov esi, ...
         branch("e8", symbol("fuse_file_ioctl").start()); // call
         emit("5f83f801"); // pop rdi; cmp eax, 1
@@ -204,6 +242,58 @@ final class VirtioFsPatch {
         emit("488bbf").putInt(offset("file", "f_mapping")); // mov rdi, [rdi + ...]
         branch("e8", symbol("invalidate_inode_pages2").start()); // call
         branch("e9", done); // jmp
+        return start;
+    }
+
+    /** What turns the physical address of an inode's {@code i_data} into its place. */
+    private long placeFromMapping() throws MismatchException {
+        int marks = offset("address_space", "i_pages") + offset("xarray", "xa_flags");
+        // writepages ends a union without a name.
+        int writes = offset("fuse_inode", "attr_version") + TO_PENDING_WRITES;
+        boolean known = writes + Long.BYTES == offset("fuse_inode", "state");
+        long distance = known ? writes - offset("inode", "i_data") - marks : 0;
+        return distance << VirtioFs.MAPPED_ADDRESS_BITS | marks;
+    }
+
+    private long assembleWrite(long fuseWrite) throws MismatchException {
+        // Both are in the unions without a name that follow.
+        int count = offset("iov_iter", "iov_offset") + 2 * Long.BYTES;
+        int segments = count + Long.BYTES;
+        int file = offset("kiocb", "ki_filp");
+        long ioctl = symbol("fuse_file_ioctl").start();
+
+        long done = here();
+        emit("c3cc"); // ret; int3
+        long announced = here();
+        emit("488b96").putInt(count); // mov rdx, [rsi + ...]
+        emit("41505257564c89c7"); // push r8; push rdx; push rdi; push rsi; mov rdi, r8
+        emit("be").putInt(VirtioFs.APPENDING); // mov esi, ...
+        branch("e8", ioctl); // call
+        emit("5e5f"); // pop rsi; pop rdi
+        branch("e8", fuseWrite); // call
+        emit("5a5f4839d0"); // pop rdx; pop rdi; cmp rax, rdx
+        branch("0f84", done); // je
+        emit("4889c2be").putInt(VirtioFs.APPENDED); // mov rdx, rax; mov esi, ...
+        branch("e9", ioctl); // jmp
+
+        long start = here();
+        emit(ENDBR64 + "f687").putInt(offset("kiocb", "ki_flags")).put((byte) 0x10); // IOCB_APPEND
+        branch("0f84", fuseWrite); // jz
+        emit("57488bbf").putInt(file); // push rdi; mov rdi, [rdi + ...]
+        compareFileSystem();
+        emit("4989f85f"); // mov r8, rdi; pop rdi
+        branch("0f85", fuseWrite); // jne
+        emit("41f680").putInt(offset("file", "f_flags") + 1).put((byte) 4); // test O_APPEND
+        branch("0f84", announced); // jz
+        emit("498b80").putInt(offset("file", "private_data")); // mov rax, [r8 + ...]
+        emit("f680").putInt(offset("fuse_file", "open_flags")).put((byte) 1); // FOPEN_DIRECT_IO
+        branch("0f84", announced); // jz
+        emit("488b86").putInt(segments); // mov rax, [rsi + ...]
+        emit("48c1e0").put((byte) SEGMENT_SHIFT); // shl rax, ...
+        emit("480386").putInt(count); // add rax, [rsi + ...]
+        emit("483d").putInt(REQUEST_BYTES); // cmp rax, ...
+        branch("0f87", announced); // ja
+        branch("e9", fuseWrite); // jmp
         return start;
     }
 

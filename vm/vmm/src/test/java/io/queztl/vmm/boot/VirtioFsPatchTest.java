@@ -19,8 +19,8 @@ import org.junit.jupiter.api.Test;
 class VirtioFsPatchTest {
     private static final long PHYSICAL = 0x10_0000, VIRTUAL = 0xffff_ffff_8100_0000L;
     private static final int BYTES = 1 << 19;
-    private static final int NOTIFY = 0x100, CALLER = 0x400, ENTRY = 0x1000, BANNER = 0x2000;
-    private static final int OPERATIONS = 0x2100, MMAP = 0x510;
+    private static final int NOTIFY = 0x100, CALLER = 0x400, ENTRY = 0x1800, BANNER = 0x2000;
+    private static final int OPERATIONS = 0x2100, MMAP = 0x510, WRITE = 0x550;
     private static final int BTF = 0x3000, TABLES = BYTES - 0x1000;
 
     private record Symbol(String name, int offset) {}
@@ -36,19 +36,24 @@ class VirtioFsPatchTest {
                     new Symbol("fuse_file_flock", 0x520),
                     new Symbol("locks_lock_inode_wait", 0x530),
                     new Symbol("invalidate_inode_pages2", 0x540),
+                    new Symbol("fuse_file_write_iter", WRITE),
                     new Symbol("__entry_text_start", ENTRY),
                     new Symbol("linux_banner", BANNER),
                     new Symbol("fuse_file_operations", OPERATIONS),
                     new Symbol("fuse_dir_operations", OPERATIONS + 0x100),
                     new Symbol("fuse_file_vm_ops", OPERATIONS + 0x200),
                     new Symbol("__start_BTF", BTF),
+                    new Symbol("page_offset_base", BYTES - 8),
                     new Symbol("virtio_fs_type", BYTES));
 
     private static final String STRUCTS =
             "virtqueue vdev index;virtio_device priv;virtio_fs vqs;virtio_fs_vq fud done_work;"
-                    + "fuse_dev fc;fuse_conn active_background;file f_inode f_mapping;inode i_sb;"
+                    + "fuse_dev fc;fuse_conn active_background iq;fuse_iqueue reqctr;"
+ + "file f_inode f_mapping f_flags private_data;inode i_sb i_data;"
+ + "fuse_file open_flags;fuse_inode attr_version state;address_space i_pages;"
+ + "xarray xa_flags;kiocb ki_filp ki_flags;iov_iter iov_offset;"
                     + "super_block s_type;vm_area_struct vm_page_prot vm_file;"
-                    + "file_operations mmap flock;vm_operations_struct mprotect";
+                    + "file_operations mmap flock write_iter;vm_operations_struct mprotect";
 
     private final GuestMemory memory = new GuestMemory(2 << 20);
 
@@ -70,7 +75,7 @@ class VirtioFsPatchTest {
         Arrays.fill(b.array(), 0x600, ENTRY, (byte) 0xcc);
         b.put(CALLER, (byte) 0xe8).putInt(CALLER + 1, NOTIFY - (CALLER + 5));
         b.put(BANNER, ascii("Linux version " + version));
-        b.putLong(OPERATIONS + 16, VIRTUAL + MMAP);
+        b.putLong(OPERATIONS + 16, VIRTUAL + MMAP).putLong(OPERATIONS + 32, VIRTUAL + WRITE);
         writeBtf(b, structs);
         writeSymbols(b.position(TABLES));
         return b.array();
@@ -124,7 +129,7 @@ class VirtioFsPatchTest {
         int target = CALLER + 5 + memory.read32(PHYSICAL + CALLER + 1);
         assertThat(target).isBetween(0x600, ENTRY);
         assertThat(memory.read32(PHYSICAL + target + 3)).as("offset of vdev").isEqualTo(16);
-        for (int pointer : new int[] {16, 0x100 + 24, 0x200 + 16}) {
+        for (int pointer : new int[] {16, 32, 0x100 + 24, 0x200 + 16}) {
             assertThat(memory.read64(PHYSICAL + OPERATIONS + pointer) - VIRTUAL)
                     .isBetween((long) target, (long) ENTRY);
         }
@@ -148,7 +153,7 @@ class VirtioFsPatchTest {
         assertThat(apply(locksDirectories)).isFalse();
 
         byte[] noRoom = kernel("6.12.1", STRUCTS);
-        noRoom[ENTRY - 1000] = 0;
+        noRoom[ENTRY - 2000] = 0;
         assertThat(apply(noRoom)).isFalse();
     }
 

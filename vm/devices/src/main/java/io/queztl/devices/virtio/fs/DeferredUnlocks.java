@@ -1,5 +1,7 @@
 package io.queztl.devices.virtio.fs;
 
+import io.queztl.devices.share.ShareException;
+import static io.queztl.devices.share.Errno.ENOLCK;
 import static io.queztl.devices.virtio.fs.FuseLayout.*;
 
 import io.queztl.devices.share.InputGate;
@@ -41,7 +43,13 @@ final class DeferredUnlocks {
             return false;
         }
         long now = System.nanoTime();
-        if (gate.isRefreshed(now) || requests.size() >= MOST) {
+        if (gate.isWrittenBack(now)) {
+            return false;
+        }
+        if (requests.size() >= MOST) {
+            if ((r.opcode == SETLK || r.opcode == SETLKW) && gate.hasStores()) {
+                throw new ShareException(ENOLCK);
+            }
             return false;
         }
         Unlock unlock =
@@ -58,7 +66,7 @@ final class DeferredUnlocks {
     /** Removes a request of a queue that need wait no longer, and returns it; else null. */
     @Nullable Unlock takeDue(int queue) {
         for (Deferred each : requests) {
-            if (each.unlock.queue() == queue && gate.isRefreshed(each.since)) {
+            if (each.unlock.queue() == queue && gate.isWrittenBack(each.since)) {
                 requests.remove(each);
                 return each.unlock;
             }

@@ -55,6 +55,9 @@ final class FolderWatch implements AutoCloseable {
     /** The two reasons for which files are watched. */
     private final Set<Integer> opened = new HashSet<>(), delegated = new HashSet<>();
 
+    /** The opened files for which a write by another process was reported. */
+    private final Set<Integer> writtenByOthers = new HashSet<>();
+
     private final OwnChange own = new OwnChange();
     private @Nullable Inotify inotify;
     private @Nullable ObjIntConsumer<Inotify.Event> listener;
@@ -199,7 +202,13 @@ final class FolderWatch implements AutoCloseable {
         }
     }
 
+    /** Whether another process is known to have written to a file while the guest had it open. */
+    synchronized boolean isWrittenByOthers(int id) {
+        return writtenByOthers.contains(id);
+    }
+
     synchronized void removeFile(int id) {
+        writtenByOthers.remove(id);
         if (opened.remove(id) && !delegated.contains(id)) {
             unwatchFile(id);
         }
@@ -241,6 +250,7 @@ final class FolderWatch implements AutoCloseable {
     synchronized void removeAll() {
         directories.ids().forEach(this::remove);
         files.ids().forEach(this::unwatchFile);
+        writtenByOthers.clear();
     }
 
     /** Drops some events until {@link #endRequest}; see {@link OwnChange#expect}. */
@@ -309,6 +319,9 @@ final class FolderWatch implements AutoCloseable {
 
     private void report(Inotify.Event event, int id) {
         if (files.idByWatch.containsKey(event.watch())) {
+            if (event.is(Inotify.MODIFY) && opened.contains(id)) {
+                writtenByOthers.add(id);
+            }
             if (event.is(Inotify.MODIFY) || delegated.contains(id)) {
                 fileChanged(id);
             }

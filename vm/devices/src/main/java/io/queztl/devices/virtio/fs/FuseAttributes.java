@@ -74,13 +74,12 @@ final class FuseAttributes {
             if (mode != null || user != null || group != null) {
                 s.share.notes().change(entry, user, group, mode);
             }
-            if ((which & SET_SIZE) != 0 && (which & SET_BY_HANDLE) != 0) {
-                s.handles.get(handle).file().size(size);
-            } else if ((which & SET_SIZE) != 0) {
-                s.share.change(entry, () -> entry.size(size));
-            }
             if ((which & SET_SIZE) != 0) {
-                s.mappings.twins.zeroed(node, size, Long.MAX_VALUE);
+                Runnable resize =
+                        (which & SET_BY_HANDLE) != 0
+                                ? () -> s.handles.get(handle).file().size(size)
+                                : () -> s.share.change(entry, () -> entry.size(size));
+                s.mappings.twins.zero(node, size, Long.MAX_VALUE, resize);
             }
             if ((which & (SET_ACCESSED | SET_MODIFIED)) != 0) {
                 entry.times(times);

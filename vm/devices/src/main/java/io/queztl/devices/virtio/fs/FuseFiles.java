@@ -74,6 +74,7 @@ final class FuseFiles {
     private static Handle replyOpen(
             FuseSession s, int node, int flags, OpenFile file, FileStatus status) {
         Handle handle = s.handles.add(node, flags & O_ACCESS, s.target(node, file, status));
+        s.mappings.opened(handle);
         int cache = s.cache.opened(handle, status) ? KEEP_CACHE : 0;
         s.reply.u64(handle.number).u32(appendsDirectly(s, flags, file, status) ? DIRECT_IO : cache);
         s.reply.u32(0);
@@ -177,7 +178,8 @@ final class FuseFiles {
         int flags = r.u32();
         boolean mapped = (flags & WRITE_CACHE) != 0;
         r.skip(8);
-        boolean append = (r.u32() & O_APPEND) != 0;
+        boolean announced = !mapped && s.appends.has(handle, r.thread);
+        boolean append = announced || !mapped && (r.u32() & O_APPEND) != 0;
         s.share.checkWritable();
         if (count > Math.min(chain.readable(), MAX_DATA)) {
             throw new ShareException(EINVAL);
@@ -193,19 +195,21 @@ final class FuseFiles {
             removeCapabilities(s, handle);
         }
         // The end may not be where the guest has seen it last.
-        file.appending(append && !mapped);
+        file.appending(append);
         s.unsynced.add(handle.node);
         list.clear();
         long written = chain.gather(count, list);
+        if (!mapped && !direct) {
+            // Before the write, so that the twin has no store that the host lacks.
+            s.mappings.twins.cached(handle.node, offset, list, written);
+        }
+        boolean complete = true;
         if (mapped) {
-            s.mappings.add(handle, Mappings.WRITES); // A kernel without the patch has not said so.
-            s.mappings.twins.writeBack(handle.node, offset, list, file.data());
             s.openFiles.wroteBack(handle);
+            s.mappings.writeBack(handle, offset, list);
+        } else if (announced) {
+            complete = s.appends.add(handle, r.thread, list);
         } else if (written > 0) {
-            if (!direct) {
-                // Before the write, so that the twin has no store that the host lacks.
-                s.mappings.twins.cached(handle.node, offset, list, written);
-            }
             written =
                     file.data()
                             .write(
@@ -215,8 +219,31 @@ final class FuseFiles {
                                     list.lengths(),
                                     list.count());
         }
-        s.openFiles.written(handle, offset + written, append && !mapped);
+        if (complete) {
+            s.openFiles.written(handle, offset + written, append);
+        }
         s.reply.u32((int) written).u32(0);
+    }
+
+    /** Serves IOCTL, by which the patched kernel tells what FUSE has no request for. */
+    static void control(FuseSession s, FuseRequest r) {
+        long number = r.u64();
+        r.skip(4);
+        int command = r.u32();
+        long argument = r.u64();
+        int result =
+                switch (command) {
+                    case VirtioFs.MAPPED ->
+                            s.mappings.announce(s.handles.get(number), argument) ? 1 : 0;
+                    case VirtioFs.APPENDING -> {
+                        s.appends.begin(s.handles.get(number), r.thread, argument);
+                        yield 0;
+                    }
+                    case VirtioFs.APPENDED ->
+                            s.appends.end(s.handles.get(number), r.thread, (int) argument);
+                    default -> throw new ShareException(ENOTTY);
+                };
+        s.reply.u32(result).zeros(12);
     }
 
     /** Linux itself does this only for a write through its page cache. */
@@ -284,9 +311,11 @@ final class FuseFiles {
         s.expect(handle.node, Inotify.MODIFY | Inotify.ATTRIB);
         s.openFiles.resized(handle.node);
         int mode = r.u32();
-        FolderCalls.allocate(handle.file(), mode, offset, bytes);
+        Runnable allocate = () -> FolderCalls.allocate(handle.file(), mode, offset, bytes);
         if ((mode & (HostFile.PUNCH_HOLE | HostFile.ZERO_RANGE)) != 0) {
-            s.mappings.twins.zeroed(handle.node, offset, offset + bytes);
+            s.mappings.twins.zero(handle.node, offset, offset + bytes, allocate);
+        } else {
+            allocate.run();
         }
         s.unsynced.add(handle.node);
     }

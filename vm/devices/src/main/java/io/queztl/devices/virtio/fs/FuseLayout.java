@@ -93,7 +93,8 @@ final class FuseLayout {
     static final int F_RDLCK = 0, F_WRLCK = 1, F_UNLCK = 2;
 
     // Flags of open(2).
-    static final int O_WRONLY = 1, O_ACCESS = 3, O_EXCL = 0200, O_TRUNC = 01000, O_APPEND = 02000;
+    static final int O_WRONLY = 1, O_RDWR = 2, O_ACCESS = 3;
+    static final int O_EXCL = 0200, O_TRUNC = 01000, O_APPEND = 02000;
 
     private FuseLayout() {}
 }

@@ -231,6 +231,7 @@ final class FuseLocks {
         if (handle.target != null) {
             s.ranges.release(handle.target.inode(), handle.number);
         }
+        s.appends.closing(handle);
         s.openFiles.closing(handle);
         s.mappings.closing(handle);
         s.handles.remove(handle);

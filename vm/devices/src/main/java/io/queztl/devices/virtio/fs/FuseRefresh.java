@@ -83,7 +83,7 @@ final class FuseRefresh {
             case GETXATTR -> FuseExtendedAttributes.get(s, r);
             case OPEN -> {
                 // Only a close with FLUSH waits for the pages that are being written back.
-                s.reply.u64(HANDLE).u32(s.isMappedForWriting(r.node) ? 0 : NO_FLUSH).u32(0);
+                s.reply.u64(HANDLE).u32(s.mappings.takeRequest((int) r.node) ? 0 : NO_FLUSH).u32(0);
             }
             default -> {}
         }

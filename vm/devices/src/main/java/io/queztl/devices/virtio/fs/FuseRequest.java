@@ -34,6 +34,7 @@ final class FuseRequest {
     long node;
     int user;
     int group;
+    int thread;
 
     /** Its chain, if it is one of the {@link DeferredUnlocks}. */
     @Nullable HeldChain resumed;
@@ -50,6 +51,7 @@ final class FuseRequest {
         node = buffer.getLong(16);
         user = buffer.getInt(24);
         group = buffer.getInt(28);
+        thread = buffer.getInt(32);
         int most = opcode == WRITE ? WRITE_ARGUMENTS : opcode == BATCH_FORGET ? 8 : MAX_ARGUMENTS;
         buffer.limit(chain.read(bytes, 0, most));
         return true;
@@ -61,7 +63,7 @@ final class FuseRequest {
         queue = unlock.queue();
         opcode = unlock.opcode();
         unique = unlock.unique();
-        node = user = group = 0;
+        node = user = group = thread = 0;
         buffer.clear().put(unlock.arguments().getBytes(StandardCharsets.ISO_8859_1)).flip();
     }
 

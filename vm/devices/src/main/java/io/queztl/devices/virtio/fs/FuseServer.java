@@ -1,5 +1,6 @@
 package io.queztl.devices.virtio.fs;
 
+import io.queztl.machine.memory.GuestMemory;
 import static io.queztl.devices.share.Errno.*;
 import static io.queztl.devices.virtio.fs.FuseLayout.*;
 import static io.queztl.devices.virtio.fs.FuseLayout.HANDLE_KILLPRIV_V2;
@@ -65,6 +66,7 @@ final class FuseServer {
     boolean mounted;
 
     private final Share share;
+    private final GuestMemory memory;
     private final Leases leases;
     private final InputGate gate;
     private final FuseRequest request = new FuseRequest();
@@ -78,22 +80,24 @@ final class FuseServer {
     /**
      * @param wakeAgent runs when the agent's wait is to end; it must not wait itself
      */
-    FuseServer(Share share, InputGate gate, Runnable wakeAgent) {
+    FuseServer(Share share, GuestMemory memory, InputGate gate, Runnable wakeAgent) {
         this.share = share;
+        this.memory = memory;
         this.gate = gate;
         leases = new Leases(gate);
         unlocks = new DeferredUnlocks(gate);
         outdated = new OutdatedFiles(gate, wakeAgent);
         refresh = new FuseRefresh(outdated);
         watch = new FolderWatch(leases, outdated);
-        session = new FuseSession(share, reply, leases, watch, outdated, gate);
+        session = new FuseSession(share, memory, reply, leases, watch, outdated, gate);
         gate.addCheck(() -> {
             if (polledBy != Thread.currentThread() && (leases.areInUse() || watch.hasFiles())) {
                 watch.poll();
             }
         });
         gate.addRefresh(outdated);
-        gate.addWriteBack(() -> session.mappings.requestWriteBack());
+        gate.addStores(
+() -> session.mappings.requestWriteBack(), () -> session.mappings.hasStores());
     }
 
     /**
@@ -148,6 +152,7 @@ final class FuseServer {
         }
         reply.begin(request.unique);
 
+        session.mappings.setAnnounced((request.unique & VirtioFs.PATCHED) != 0, session.handles);
         boolean agents = FuseRefresh.isAgents(request);
         boolean passed = false;
         polled = false;
@@ -257,7 +262,7 @@ final class FuseServer {
             case FSYNC, FSYNCDIR -> FuseFiles.sync(s, r);
             case FALLOCATE -> FuseFiles.allocate(s, r);
             case LSEEK -> FuseFiles.seek(s, r);
-            case IOCTL -> Mappings.ioctl(s, r);
+            case IOCTL -> FuseFiles.control(s, r);
             case SYNCFS -> s.unsynced.sync(s);
             case GETLK -> FuseLocks.test(s, r);
             case RELEASE, RELEASEDIR -> locks.release(s, r);
@@ -289,6 +294,6 @@ final class FuseServer {
     /** Forgets the guest's nodes, and closes its files. Its waiters find their handles gone. */
     void reset() {
         session.close();
-        session = new FuseSession(share, reply, leases, watch, outdated, gate);
+        session = new FuseSession(share, memory, reply, leases, watch, outdated, gate);
     }
 }

@@ -1,5 +1,6 @@
 package io.queztl.devices.virtio.fs;
 
+import io.queztl.machine.memory.GuestMemory;
 import static io.queztl.devices.share.Errno.*;
 
 import io.queztl.devices.share.GuestAcls.Inheritance;
@@ -33,6 +34,7 @@ final class FuseSession {
     final GuestCache cache;
     final OpenFiles openFiles;
     final Mappings mappings;
+    final Appends appends;
     final Delegations delegations;
     final FuseRecall recall = new FuseRecall();
 
@@ -44,6 +46,7 @@ final class FuseSession {
 
     FuseSession(
             Share share,
+            GuestMemory memory,
             FuseReply reply,
             Leases leases,
             FolderWatch watch,
@@ -56,7 +59,8 @@ final class FuseSession {
         cache = new GuestCache(share, nodes, handles, locator, leases, watch);
         delegations = new Delegations(watch, outdated, gate);
         openFiles = new OpenFiles(share, nodes, watch, outdated);
-        mappings = new Mappings(share, nodes, watch);
+        mappings = new Mappings(share, memory, nodes, watch);
+        appends = new Appends(share);
     }
 
     /** Whether guest and device have agreed on a flag of INIT. */
@@ -297,6 +301,7 @@ final class FuseSession {
 
     /** Closes all files, which ends all locks. */
     void close() {
+        appends.flush();
         ranges.reset();
         cache.watch.removeAll();
         openFiles.close();

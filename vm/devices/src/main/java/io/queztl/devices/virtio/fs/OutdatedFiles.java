@@ -11,9 +11,6 @@ import java.util.SequencedSet;
  * Any thread may call.
  */
 final class OutdatedFiles implements InputGate.Refresh {
-    /** How long input waits for an agent that makes no progress. */
-    private static final long PATIENCE_NANOS = 2_000_000_000;
-
     private static final int MANY_RECALLS = 128;
 
     private final InputGate gate;
@@ -139,7 +136,7 @@ final class OutdatedFiles implements InputGate.Refresh {
     }
 
     @Override
-    public synchronized boolean isDone(long time) {
+    public synchronized boolean isDone(long time, long patience) {
         boolean needsRound = !waiting.isEmpty() && waitingSince - time <= 0;
         if (!hasAgent || !needsRound && !(inRound && roundSince - time <= 0)) {
             return true;
@@ -152,6 +149,6 @@ final class OutdatedFiles implements InputGate.Refresh {
             awaited = true;
             awaitedSince = now;
         }
-        return now - awaitedSince > PATIENCE_NANOS;
+        return now - awaitedSince > patience;
     }
 }

@@ -126,7 +126,7 @@ final class SessionSnapshot {
                             status != null && status.type() == FileStatus.REGULAR
                                     ? status.size()
                                     : 0,
-                            h.mapping));
+                            s.mappings.toSave(h)));
         }
         return new VirtioFsState(
                 common,
@@ -195,7 +195,7 @@ final class SessionSnapshot {
         for (VirtioFsState.File file : state.files()) {
             Handle handle = s.handles.get(file.handle());
             if (handle.target != null) {
-                s.mappings.add(handle, Math.min(file.mapping(), Mappings.WRITES));
+                s.mappings.add(handle, Math.min(file.mapping(), Mappings.WRITES), 0);
             }
         }
         for (VirtioFsState.Delegation each :

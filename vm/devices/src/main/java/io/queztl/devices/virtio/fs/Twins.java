@@ -5,12 +5,12 @@ import io.queztl.linux.HostFile;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
-import java.util.Collections;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.SequencedMap;
+import java.util.function.IntFunction;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Copies of the guest's cached pages of the files that it has mapped for writing. Linux writes a
@@ -18,144 +18,187 @@ import java.util.SequencedMap;
  * reach the host's file.
  *
  * <p>A twin must follow every other change of the guest's page, or a store of the byte that it
- * wrongly has would be lost. A page without a twin is written as a whole.
+ * wrongly has would be lost. Of the twins that were used least recently, only {@link PageSums}
+ * remain.
  */
 final class Twins {
-    private static final int PAGE = 4096;
+    static final int PAGE = 4096;
 
     /** The most twins of a share. */
     static final int MOST =
             (int) (Math.min(64 << 20, Runtime.getRuntime().maxMemory() / 16) / PAGE);
 
-    private static final class File {
-        /** By offset; the page that the guest has read or written last comes last. */
-        final SequencedMap<Long, byte[]> pages = new LinkedHashMap<>();
+    /** The twin of most pages of a new file. It is never changed. */
+    private static final byte[] ZEROS = new byte[PAGE];
 
-        /** Whether another process was seen to write between the guest's stores. */
-        boolean contended;
-    }
+    /** By node and offset; the page that the guest has read or written last comes last. */
+    private final Map<Integer, SequencedMap<Long, byte[]>> byNode = new HashMap<>();
 
-    private final Map<Integer, File> byNode = new HashMap<>();
-    private final byte[] stored = new byte[PAGE];
+    private final PageSums sums = new PageSums();
+    private final IntFunction<HostFile> files;
     private final MemorySegment buffer = Arena.ofAuto().allocate(PAGE);
+    private ChangedBytes changes = new ChangedBytes(0);
+    private final int limit;
     private int count;
+
+    /**
+     * @param files returns the readable file of a node that has twins
+     * @param limit the most twins
+     */
+    Twins(IntFunction<HostFile> files, int limit) {
+        this.limit = limit;
+        this.files = files;
+    }
 
     /** Begins to keep twins of a node's pages. */
     void add(int node) {
-        byNode.put(node, new File());
+        byNode.put(node, new LinkedHashMap<>());
     }
 
     void remove(int node) {
-        if (byNode.remove(node) instanceof File file) {
-            count -= file.pages.size();
+        if (byNode.remove(node) instanceof SequencedMap<Long, byte[]> pages) {
+            count -= pages.size();
+            sums.remove(node);
         }
     }
 
     /**
-     * The guest's pages have received data, by a read or a write.
+     * The guest's pages have received data, by a read or by a write that the host has yet to get.
      *
      * @param valid the bytes of {@code data} that count; Linux zeroes the rest
      */
     void cached(int node, long offset, ScatterList data, long valid) {
-        if (byNode.isEmpty() || !(byNode.get(node) instanceof File file)) {
+        if (!byNode.isEmpty() && byNode.containsKey(node)) {
+            int start = (int) (offset & PAGE - 1);
+            int end = load(data, start);
+            Arrays.fill(changes.after, start + (int) valid, end, (byte) 0);
+            follow(node, offset - start, start, end);
+        }
+    }
+
+    /** Copies data to a position of {@code changes.after}, and returns its end. */
+    private int load(ScatterList data, int start) {
+        int end = start + (int) data.bytes();
+        if (changes.after.length < end) {
+            changes = new ChangedBytes(end + PAGE - 1 & -PAGE);
+        }
+        data.copyTo(MemorySegment.ofArray(changes.after), start);
+        return end;
+    }
+
+    /** Copies a part of {@code changes.after}, which begins with a page, to the twins. */
+    private void follow(int node, long first, int start, int end) {
+        for (int at = 0; at < end; at += PAGE) {
+            int from = Math.max(at, start);
+            int to = Math.min(at + PAGE, end);
+            if (to - from == PAGE) {
+                boolean zeros = Arrays.equals(changes.after, from, to, ZEROS, 0, PAGE);
+                put(node, first + at, zeros ? ZEROS : Arrays.copyOfRange(changes.after, from, to));
+            } else if (changeable(node, first + at) instanceof byte[] twin) {
+                System.arraycopy(changes.after, from, twin, from - at, to - from);
+            }
+        }
+    }
+
+    private void put(int node, long page, byte[] twin) {
+        if (!(byNode.get(node) instanceof SequencedMap<Long, byte[]> pages)
+                || pages.putLast(page, twin) != null
+                || ++count <= limit) {
             return;
         }
-        for (long done = 0, bytes = data.bytes(); done < bytes; ) {
-            int start = (int) (offset + done & PAGE - 1);
-            int length = (int) Math.min(PAGE - start, bytes - done);
-            long page = offset + done - start;
-            byte[] twin = length == PAGE ? renew(file, page) : file.pages.get(page);
-            if (twin != null) {
-                data.slice(done, length).copyTo(MemorySegment.ofArray(twin), start);
-                Arrays.fill(
-                        twin,
-                        start + Math.clamp(valid - done, 0, length),
-                        start + length,
-                        (byte) 0);
-            }
-            done += length;
-        }
-    }
-
-    /** Returns a page's twin, or an array for a new one, which the largest file may give up. */
-    private byte[] renew(File file, long page) {
-        byte[] twin = file.pages.get(page);
-        if (twin == null && count < MOST) {
-            twin = new byte[PAGE];
-            count++;
-        } else if (twin == null) {
-            File large =
-                    file.pages.size() > MOST / byNode.size()
-                            ? file
-                            : Collections.max(
-                                    byNode.values(), Comparator.comparingInt(f -> f.pages.size()));
-            twin = large.pages.pollFirstEntry().getValue();
-        }
-        file.pages.putLast(page, twin);
-        return twin;
-    }
-
-    /** The guest has zeroed its pages from an offset up to another, for a hole or a new length. */
-    void zeroed(int node, long from, long to) {
-        if (byNode.get(node) instanceof File file) {
-            // Linux drops the pages in between.
-            for (long page : new long[] {from & -PAGE, to & -PAGE}) {
-                if (file.pages.get(page) instanceof byte[] twin) {
-                    int start = Math.clamp(from - page, 0, PAGE);
-                    Arrays.fill(twin, start, Math.clamp(to - page, start, PAGE), (byte) 0);
+        int large = node;
+        SequencedMap<Long, byte[]> most = pages;
+        if (pages.size() <= Math.max(1, limit / byNode.size())) {
+            for (Map.Entry<Integer, SequencedMap<Long, byte[]>> file : byNode.entrySet()) {
+                if (file.getValue().size() > most.size()) {
+                    large = file.getKey();
+                    most = file.getValue();
                 }
             }
         }
+        Map.Entry<Long, byte[]> oldest = most.pollFirstEntry();
+        sums.put(large, oldest.getKey(), oldest.getValue());
+        count--;
     }
 
-    /** Writes the stores in some pages to the host's file. They never make it longer. */
-    void writeBack(int node, long offset, ScatterList data, HostFile host) {
-        File file = byNode.get(node);
-        long bytes = Math.min(data.bytes(), host.length() - offset);
-        for (long done = 0; done < bytes; ) {
-            int start = (int) (offset + done & PAGE - 1);
-            int end = (int) Math.min(PAGE, start + bytes - done);
-            long page = offset + done - start;
-            data.slice(done, end - start).copyTo(MemorySegment.ofArray(stored), start);
-            if (file != null && file.pages.get(page) instanceof byte[] twin) {
-                writeChanges(file, twin, page, start, end, host);
+    /**
+     * Returns a page's twin, or null.
+     *
+     * @param guest the guest's version of the page, if that is known
+     */
+    private byte @Nullable [] find(int node, long page, byte @Nullable [] guest) {
+        if (!(byNode.get(node) instanceof SequencedMap<Long, byte[]> pages)) {
+            return null;
+        }
+        if (pages.get(page) instanceof byte[] twin) {
+            return twin;
+        }
+        if (!sums.has(node, page)) {
+            return null;
+        }
+        byte[] host = new byte[PAGE];
+        long read = files.apply(node).readAll(page, buffer);
+        MemorySegment.copy(buffer, 0, MemorySegment.ofArray(host), 0, read);
+        return sums.find(node, page, host, guest == null ? host : guest);
+    }
+
+    private byte @Nullable [] changeable(int node, long page) {
+        if (!(find(node, page, null) instanceof byte[] found)) {
+            return null;
+        }
+        byte[] twin = found == ZEROS ? new byte[PAGE] : found;
+        put(node, page, twin);
+        return twin;
+    }
+
+    /** Runs a change of the host's file for which the guest zeroes its pages between offsets. */
+    void zero(int node, long from, long to, Runnable change) {
+        // Linux drops the pages in between.
+        long[] pages = {from & -PAGE, to & -PAGE};
+        for (long page : pages) {
+            changeable(node, page);
+        }
+        change.run();
+        for (long page : pages) {
+            if (changeable(node, page) instanceof byte[] twin) {
+                int start = Math.clamp(from - page, 0, PAGE);
+                Arrays.fill(twin, start, Math.clamp(to - page, start, PAGE), (byte) 0);
+            }
+        }
+    }
+
+    /**
+     * Writes the stores in some pages to the host's file. They never make it longer.
+     *
+     * @param alone whether no other writer is known, so that a page of which nothing is known may
+     *     be written as a whole
+     * @return false if a page was left out, since its stores cannot be told from others' changes
+     */
+    boolean writeBack(int node, long offset, ScatterList data, HostFile host, boolean alone) {
+        int start = (int) (offset & PAGE - 1);
+        long first = offset - start;
+        int end = load(data, start);
+        byte[] before = changes.before;
+        byte[] after = changes.after;
+        Arrays.fill(after, end, end + PAGE - 1 & -PAGE, (byte) 0);
+        boolean complete = true;
+        for (int at = 0; at < end; at += PAGE) {
+            long page = first + at;
+            boolean summed = sums.has(node, page);
+            byte[] guest = summed ? Arrays.copyOfRange(after, at, at + PAGE) : null;
+            if (find(node, page, guest) instanceof byte[] twin) {
+                System.arraycopy(twin, 0, before, at, PAGE);
+            } else if (alone && !summed) {
+                for (int i = at; i < at + PAGE; i++) {
+                    before[i] = (byte) ~after[i];
+                }
             } else {
-                write(page, start, end, host);
+                System.arraycopy(after, at, before, at, PAGE);
+                complete = false;
             }
-            done += end - start;
         }
-        cached(node, offset, data, Long.MAX_VALUE);
-    }
-
-    private void writeChanges(
-            File file, byte[] twin, long page, int start, int end, HostFile host) {
-        int last = end;
-        while (last > start && stored[last - 1] == twin[last - 1]) {
-            last--;
-        }
-        for (int at = start; at < last; ) {
-            at += Arrays.mismatch(stored, at, last, twin, at, last);
-            int next = at;
-            while (next < last && stored[next] != twin[next]) {
-                next++;
-            }
-            // A system call for each run would make a file's only writer a hundred times slower.
-            if (next < last && !file.contended) {
-                file.contended = !hasOnHost(twin, page, at, last, host);
-                next = file.contended ? next : last;
-            }
-            write(page, at, next, host);
-            at = next;
-        }
-    }
-
-    private boolean hasOnHost(byte[] twin, long page, int start, int end, HostFile host) {
-        long read = host.readAll(page + start, buffer.asSlice(0, end - start));
-        return MemorySegment.mismatch(buffer, 0, read, MemorySegment.ofArray(twin), start, end) < 0;
-    }
-
-    private void write(long page, int start, int end, HostFile host) {
-        MemorySegment.copy(MemorySegment.ofArray(stored), start, buffer, 0, end - start);
-        host.writeAll(page + start, buffer.asSlice(0, end - start));
+        changes.write(host, first, start, Math.clamp(host.length() - first, start, end));
+        follow(node, first, start, end + PAGE - 1 & -PAGE);
+        return complete;
     }
 }

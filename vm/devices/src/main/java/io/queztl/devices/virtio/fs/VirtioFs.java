@@ -51,10 +51,24 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
     public static final int PCI_CLASS = 0x01_8000;
 
     /**
-     * The {@code ioctl} by which a patched kernel announces a shared mapping of a file. Its
-     * argument is the mapping's {@code vm_flags}. The result 1 asks it to drop the file's pages.
+     * The {@code ioctl} by which a patched kernel announces a shared mapping of a file. The
+     * result 1 asks it to drop the file's pages. The argument has the mapping's VM_WRITE, the
+     * physical address of the {@code xa_flags} of the file's pages, and above {@link
+     * #MAPPED_ADDRESS_BITS} the distance from there to its tree of pending writes, or 0.
      */
     public static final int MAPPED = 'Q' << 8 | 0xf1;
+
+    /** See {@link #MAPPED}. */
+    public static final int MAPPED_ADDRESS_BITS = 48;
+
+    /** The {@code ioctl} that precedes an append which Linux may split, with its length. */
+    public static final int APPENDING = MAPPED + 1;
+
+    /** The {@code ioctl} that follows such an append if it was cut short, and corrects its result. */
+    public static final int APPENDED = MAPPED + 2;
+
+    /** The bit that a patched kernel sets in the number of each request after INIT. */
+    public static final long PATCHED = 1L << 62;
 
     static final int QUEUE_SIZE = 1024;
 
@@ -120,7 +134,7 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
         this.share = share;
         this.tag = tag;
         local = share.isLocal();
-        server = new FuseServer(share, gate, this::wakeAgent);
+        server = new FuseServer(share, memory, gate, this::wakeAgent);
         chain = new DescriptorChain(memory);
         list = new ScatterList(memory.ram());
         retry = new RetryTimer(name, this::wakeWaiters);
@@ -398,6 +412,7 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
         return atRest(() -> {
             serving.lock();
             try {
+                server.session.appends.flush();
                 return SessionSnapshot.state(
                         server.session,
                         commonState(),

@@ -28,7 +28,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A guest that speaks FUSE to a shared folder, which has the file {@code file}. */
 abstract class FuseFixture extends VirtioDeviceFixture {
-    static final int O_RDWR = 2;
     static final long ALL = Long.MAX_VALUE;
 
     /** Where a request that waits has its header, behind the flags that Linux keeps for it. */
@@ -41,6 +40,10 @@ abstract class FuseFixture extends VirtioDeviceFixture {
     final ManualTimers clock = new ManualTimers();
     final InputGate gate = new InputGate(clock);
     final List<String> warnings = new CopyOnWriteArrayList<>();
+
+    /** Whether the guest's kernel has the patch for virtio-fs. */
+    boolean patched = true;
+
     private final List<AutoCloseable> opened = new ArrayList<>();
 
     static HostFolder open(Path folder) {
@@ -50,7 +53,7 @@ abstract class FuseFixture extends VirtioDeviceFixture {
     /** A request of integers, longs, names and bytes. */
     static byte[] message(int opcode, long node, Object... arguments) {
         ByteBuffer b = ByteBuffer.allocate(8192).order(ByteOrder.LITTLE_ENDIAN);
-        b.putInt(0).putInt(opcode).putLong(7).putLong(node).position(IN_HEADER);
+        b.putInt(0).putInt(opcode).putLong(VirtioFs.PATCHED | 7).putLong(node).position(IN_HEADER);
         for (Object argument : arguments) {
             switch (argument) {
                 case Integer value -> b.putInt(value);
@@ -104,6 +107,9 @@ abstract class FuseFixture extends VirtioDeviceFixture {
     /** Sends a request; the reply, positioned behind its header. */
     final ByteBuffer send(byte[] message) throws Exception {
         memory.write(DATA, message);
+        if (!patched) {
+            memory.write64(DATA + 8, 7);
+        }
         Buffer request = new Buffer(DATA, message.length, false);
         int id = queues[1].add(List.of(request, new Buffer(REPLY, 1 << 16, true)));
         registers.notifyQueue(1);

@@ -1,5 +1,8 @@
 package io.queztl.devices.virtio.fs;
 
+import java.nio.file.StandardOpenOption;
+import java.nio.file.Path;
+import static io.queztl.devices.share.Errno.EIO;
 import static io.queztl.devices.virtio.fs.FuseLayout.*;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -83,6 +86,44 @@ class FuseMappingTest extends FuseFixture {
                 }
             }
         }
+    }
+
+    @Test
+    void kernelThatAnnouncesNoMappings_undoesNothingEither() throws Exception {
+        patched = false;
+        long handle = open("file");
+        byte[] page = readPage(handle);
+        page[0] = 'X';
+        Files.writeString(shared.resolve("file"), "contenT");
+        write(handle, 0, WRITE_CACHE, Arrays.copyOf(page, 7));
+        assertThat(shared.resolve("file")).hasContent("XontenT");
+    }
+
+    private int control(long handle, int command, long argument) throws Exception {
+        return ok(IOCTL, 0, handle, 0, command, argument, 0, 0).getInt();
+    }
+
+    @Test
+    void partsOfAnAnnouncedAppend_areWrittenTogether_orReportedAsTorn() throws Exception {
+        Path file = shared.resolve("file");
+        long handle = open("file");
+        control(handle, VirtioFs.APPENDING, 2);
+        write(handle, 7, 0, new byte[] {'a'});
+        Files.writeString(file, "-", StandardOpenOption.APPEND);
+        write(handle, 8, 0, new byte[] {'b'});
+        assertThat(file).hasContent("content-ab");
+
+        control(handle, VirtioFs.APPENDING, 2);
+        write(handle, 9, 0, new byte[] {'c'});
+        assertThat(control(handle, VirtioFs.APPENDED, 1)).isOne();
+        assertThat(file).hasContent("content-abc");
+
+        control(handle, VirtioFs.APPENDING, Integer.MAX_VALUE);
+        write(handle, 10, 0, new byte[] {'d'});
+        Files.writeString(file, "-", StandardOpenOption.APPEND);
+        assertThat(errno(WRITE, 0, handle, 11L, 1, 0, 0L, O_RDWR, 0, new byte[1])).isEqualTo(EIO);
+        assertThat(control(handle, VirtioFs.APPENDED, 1)).isEqualTo(-EIO);
+        assertThat(warnings).singleElement().asString().contains("a large append");
     }
 
     @Test

@@ -129,6 +129,20 @@ class FuseRefreshTest extends FuseFixture {
     }
 
     @Test
+    void unlock_waitsOnlyWhileTheGuestHasDirtyPagesOrPendingWrites() throws Exception {
+        long marks = WAITER + 4096;
+        long place = 8L << VirtioFs.MAPPED_ADDRESS_BITS | marks | 2;
+        ok(IOCTL, 0, open("file"), 0, VirtioFs.MAPPED, place, 0, 0);
+        memory.write32(marks, 0x21);
+        assertThat(gate.requestWriteBack()).isFalse();
+        memory.write64(marks + 8, 1);
+        assertThat(gate.requestWriteBack()).isTrue();
+        memory.write64(marks + 8, 0);
+        memory.write32(marks, 1 << 25);
+        assertThat(gate.requestWriteBack()).isTrue();
+    }
+
+    @Test
     void restoredGuest_hasItsOpenFilesRefreshedBeforeAnyInput() throws Exception {
         agentWaits();
         VirtioFs fs = (VirtioFs) device;

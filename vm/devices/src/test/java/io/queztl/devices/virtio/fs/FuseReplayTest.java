@@ -1,5 +1,6 @@
 package io.queztl.devices.virtio.fs;
 
+import static io.queztl.devices.virtio.fs.FuseLayout.O_RDWR;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.devices.share.Errno;
