@@ -1,5 +1,6 @@
 package io.queztl.store.backup;
 
+import io.queztl.devices.share.LinkOwners;
 import io.queztl.devices.share.Notes;
 import io.queztl.images.disk.DiskUnits;
 import io.queztl.images.tree.FileNode;
@@ -42,6 +43,15 @@ final class FolderTree implements StoredFiles {
 
         private Entry(TreeMessage creation) {
             this.creation = creation;
+        }
+
+        private @Nullable String attribute(String name) {
+            for (TreeMessage each : status) {
+                if (each.kind() == Kind.ATTRIBUTE && each.path().equals(name)) {
+                    return each.text();
+                }
+            }
+            return null;
         }
     }
 
@@ -124,24 +134,46 @@ final class FolderTree implements StoredFiles {
 
     private void visit(Entry entry, String path, int depth, Visitor visitor) throws IOException {
         Entry file = entry.creation.kind() == Kind.HARD_LINK ? get(entry.creation.text()) : entry;
-        visitor.visit(path, node(file), out -> copy(file, out));
+        visitor.visit(path, node(file, note(entry, file)), out -> copy(file, out));
         if (depth > 0) {
             for (Map.Entry<String, Entry> child : entry.children.entrySet()) {
                 String below = path.isEmpty() ? child.getKey() : path + "/" + child.getKey();
-                visit(child.getValue(), below, depth - 1, visitor);
+                if (!child.getKey().equals(LinkOwners.FOLDER)) {
+                    visit(child.getValue(), below, depth - 1, visitor);
+                }
             }
         }
     }
 
-    private static FileNode node(Entry entry) throws IOException {
+    /** Returns the owner of a name, whose file is another entry if it is a hard link. */
+    private Notes.Note note(Entry name, Entry file) throws IOException {
+        Notes.Note note;
+        if (file.creation.kind() == Kind.SYMBOLIC_LINK) {
+            String path = name.creation.path();
+            int slash = path.lastIndexOf('/');
+            Entry folder = get(path.substring(0, Math.max(0, slash)));
+            note =
+                    LinkOwners.inCopy(
+                            path.substring(slash + 1),
+                            file.creation.text(),
+                            folder.attribute(Notes.ATTRIBUTE + LinkOwners.SUFFIX),
+                            key ->
+                                    folder.children.get(LinkOwners.FOLDER) instanceof Entry more
+                                                    && more.children.get(key) instanceof Entry link
+                                            ? link.creation.text()
+                                            : null);
+        } else {
+            note =
+                    file.attribute(Notes.ATTRIBUTE) instanceof String text
+                            ? Notes.Note.parse(text)
+                            : null;
+        }
+        return Objects.requireNonNullElse(note, new Notes.Note(0, 0, 0, 0));
+    }
+
+    private static FileNode node(Entry entry, Notes.Note note) throws IOException {
         if (entry.status.isEmpty()) {
             throw invalid();
-        }
-        Notes.Note note = new Notes.Note(0, 0, 0, 0);
-        for (TreeMessage each : entry.status) {
-            if (each.kind() == Kind.ATTRIBUTE && each.path().equals(Notes.ATTRIBUTE)) {
-                note = Objects.requireNonNullElse(Notes.Note.parse(each.text()), note);
-            }
         }
         FileNode.Kind kind =
                 switch (entry.creation.kind()) {

@@ -5,6 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.api.backup.BackupInfo;
 import io.queztl.api.spec.Restart;
 import io.queztl.base.files.FileTrees;
+import io.queztl.devices.share.DefaultOwner;
+import io.queztl.devices.share.Share;
+import io.queztl.linux.HostFolder;
 import io.queztl.linux.Sha256;
 import io.queztl.store.vm.VmMetadata;
 import io.queztl.testkit.random.Seeds;
@@ -147,6 +150,30 @@ class FolderCopyTest {
             change(random);
             assertHasTheVolume(backUp(() -> change(random)));
         }
+    }
+
+    @Test
+    void linksOfAGuest_areListedWithTheirOwners() throws IOException {
+        Map<String, Integer> owners = new TreeMap<>(Map.of("", 0));
+        try (HostFolder top = HostFolder.open(volume.toString().getBytes(StandardCharsets.UTF_8));
+                Share share =
+                        new Share(top, false, new DefaultOwner(0, 0, false), false, _ -> {})) {
+            // More than the directory's attribute holds.
+            for (int user = 1; user < 250; user++) {
+                Files.createSymbolicLink(volume.resolve("l" + user), Path.of("target"));
+                try (HostFolder.Entry link = top.find("l" + user)) {
+                    share.notes().change(link, user, null, null);
+                }
+                owners.put("l" + user, user);
+            }
+        }
+        BackupInfo backup = backUp(() -> {});
+        Map<String, Integer> listed = new TreeMap<>();
+        try (Repository repository = open()) {
+            StoredFiles.of(repository, folder(repository, backup))
+                    .visit("/", true, (path, file, _) -> listed.put(path, file.user()));
+        }
+        assertThat(listed).isEqualTo(owners);
     }
 
     /** Each block that is read, from the volume or from the place, is a beat. */

@@ -34,6 +34,10 @@ public record DirectoryEntry(long inode, long next, int type, String name) {
             Share share, OpenFile directory, boolean root, long position, int bytes) {
         long device = directory.status().device();
         List<DirectoryEntry> entries = parse(directory.entries(position, bytes));
+        if (entries.size() == 1 && entries.getFirst().name.equals(LinkOwners.FOLDER)) {
+            return read(share, directory, root, entries.getFirst().next, bytes);
+        }
+        entries.removeIf(entry -> entry.name.equals(LinkOwners.FOLDER));
         entries.replaceAll(entry -> {
             // What is above the shared folder is none of the guest's business.
             long inode = root && entry.name.equals("..") ? share.homeInode() : entry.inode;

@@ -12,16 +12,20 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiFunction;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The {@link Notes} of symbolic links, on which Linux allows users no extended attributes. Each
  * directory has a {@link LinkTable} for its links, which goes by name and target, so that it is
- * also valid in a copy.
+ * also valid in a copy. A {@link LinkFolder} has those that do not fit.
  */
 public final class LinkOwners {
+    /** The name of a {@link LinkFolder}, which guests can neither see nor use. */
+    public static final String FOLDER = ".queztl-links";
+
     /** Follows the name of the directory's note in the name of the attribute. */
-    static final String SUFFIX = ".links";
+    public static final String SUFFIX = ".links";
 
     /** On ext4, this leaves room for the directory's note and ACLs. */
     private static final int MOST_BYTES = 3072;
@@ -37,12 +41,53 @@ public final class LinkOwners {
     public record Link(String target, @Nullable Note owner) {}
 
     private final Share share;
+    private final LinkFolder folder;
 
     /** The directory that was searched last for the entries of links that are gone. */
     private @Nullable FileId pruned;
 
     LinkOwners(Share share) {
         this.share = share;
+        folder = new LinkFolder(share);
+    }
+
+    /**
+     * Returns the stored owner of a link in a directory that is not on the host; null if it has
+     * none.
+     *
+     * @param table the directory's attribute, or null
+     * @param targets returns the target of a name in its {@link #FOLDER}, or null
+     */
+    public static @Nullable Note inCopy(
+            String name,
+            String target,
+            @Nullable String table,
+            Function<String, @Nullable String> targets) {
+        String key = LinkTable.key(name, target);
+        if (LinkTable.parse(table).get(key) instanceof Note owner) {
+            return owner;
+        }
+        return targets.apply(LinkFolder.name(key)) instanceof String note ? Note.parse(note) : null;
+    }
+
+    /**
+     * Runs the removal or replacement of a name, which an otherwise empty {@link #FOLDER} may
+     * block.
+     */
+    public void remove(Entry directory, String name, Runnable removal) {
+        try {
+            removal.run();
+        } catch (LinuxException e) {
+            if (e.errno() != Errno.ENOTEMPTY) {
+                throw e;
+            }
+            try (Entry removed = directory.find(name)) {
+                if (!folder.removeLast(removed)) {
+                    throw e;
+                }
+            }
+            removal.run();
+        }
     }
 
     /** Returns a link with its stored owner. */
@@ -59,7 +104,11 @@ public final class LinkOwners {
 
     private @Nullable Note owner(Entry directory, String name, String target) {
         Map<String, Note> table = table(directory);
-        return table.isEmpty() ? null : table.get(LinkTable.key(name, target));
+        if (table.isEmpty() && directory.statusIfAny(FOLDER) == null) {
+            return null;
+        }
+        String key = LinkTable.key(name, target);
+        return table.get(key) instanceof Note owner ? owner : folder.get(directory, key);
     }
 
     /** Applies a function to the directory and name of a link; null if it has none. */
@@ -82,7 +131,8 @@ public final class LinkOwners {
                 : null;
     }
 
-    private static @Nullable String target(Entry directory, String name) {
+    /** Returns the target of a name; null if it is not that of a link. */
+    static @Nullable String target(Entry directory, String name) {
         if (!(directory.statusIfAny(name) instanceof FileStatus status)
                 || status.type() != FileStatus.SYMBOLIC_LINK) {
             return null;
@@ -147,22 +197,39 @@ public final class LinkOwners {
         String key = LinkTable.key(name, target);
         try (OpenFile open = share.entitled(directory, () -> directory.open(0))) {
             lock(open);
+            if (folder.get(directory, key) != null) {
+                folder.put(directory, key, owner);
+                return true;
+            }
             Map<String, Note> table = table(directory);
+            boolean known = table.containsKey(key);
             table.compute(key, (_, _) -> owner);
+            if (owner == null) {
+                return write(directory, attribute, table);
+            }
             if (!fits(table)) {
                 prune(directory, open, table);
             }
-            boolean fits = fits(table);
-            if (!fits) {
+            if (!fits(table) || !write(directory, attribute, table)) {
+                folder.put(directory, key, owner);
                 table.remove(key);
-                share.warn(
-                        "the folder '%s' has too many symbolic links to store their owners; further"
-                                + " ones may forget theirs when the VM stops",
-                        Objects.requireNonNullElse(share.folder().pathOf(directory), "."));
+                return !known || write(directory, attribute, table);
             }
-            share.change(directory, () -> directory.attribute(attribute, LinkTable.format(table)));
-            return fits;
+            return true;
         } catch (LinuxException e) {
+            return false;
+        }
+    }
+
+    /** Returns false if the directory's attributes have no room for a table. */
+    private boolean write(Entry directory, String attribute, Map<String, Note> table) {
+        try {
+            share.change(directory, () -> directory.attribute(attribute, LinkTable.format(table)));
+            return true;
+        } catch (LinuxException e) {
+            if (e.errno() != Errno.ENOSPC) {
+                throw e;
+            }
             return false;
         }
     }

@@ -49,9 +49,9 @@ class VirtioFsPatchTest {
     private static final String STRUCTS =
             "virtqueue vdev index;virtio_device priv;virtio_fs vqs;virtio_fs_vq fud done_work;"
                     + "fuse_dev fc;fuse_conn active_background iq;fuse_iqueue reqctr;"
- + "file f_inode f_mapping f_flags private_data;inode i_sb i_data;"
- + "fuse_file open_flags;fuse_inode attr_version state;address_space i_pages;"
- + "xarray xa_flags;kiocb ki_filp ki_flags;iov_iter iov_offset;"
+                    + "file f_inode f_mapping f_flags private_data;inode i_sb i_data;"
+                    + "fuse_file open_flags;fuse_inode attr_version state;address_space i_pages;"
+                    + "xarray xa_flags;kiocb ki_filp ki_flags;iov_iter iov_offset;"
                     + "super_block s_type;vm_area_struct vm_page_prot vm_file;"
                     + "file_operations mmap flock write_iter;vm_operations_struct mprotect";
 

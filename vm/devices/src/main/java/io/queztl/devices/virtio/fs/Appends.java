@@ -19,7 +19,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class Appends {
     /** Of all collected parts in a share. */
-    private static final long MOST_BYTES = Math.min(128 << 20, Runtime.getRuntime().maxMemory() / 8);
+    private static final long MOST_BYTES =
+            Math.min(128 << 20, Runtime.getRuntime().maxMemory() / 8);
 
     private static final int MOST_THREADS = 4096;
 
@@ -152,7 +153,12 @@ final class Appends {
                 ScatterList rest = data.slice(done, data.bytes() - done);
                 long bytes =
                         file.data()
-                                .write(0, rest.memory(), rest.offsets(), rest.lengths(), rest.count());
+                                .write(
+                                        0,
+                                        rest.memory(),
+                                        rest.offsets(),
+                                        rest.lengths(),
+                                        rest.count());
                 done += bytes;
                 append.written += bytes;
             }

@@ -1,10 +1,10 @@
 package io.queztl.devices.virtio.fs;
 
-import io.queztl.devices.share.ShareException;
 import static io.queztl.devices.share.Errno.ENOLCK;
 import static io.queztl.devices.virtio.fs.FuseLayout.*;
 
 import io.queztl.devices.share.InputGate;
+import io.queztl.devices.share.ShareException;
 import io.queztl.devices.virtio.DescriptorChain;
 import io.queztl.devices.virtio.HeldChain;
 import io.queztl.devices.virtio.fs.VirtioFsState.Unlock;

@@ -153,7 +153,7 @@ final class FuseNames {
                 s.expectLinkOwners(to);
                 s.share.links().rename(source, name, target, newName, entitled);
             } else {
-                entitled.run();
+                s.share.links().remove(target, newName, entitled);
             }
         }
         if (replaced != null && (from != to || !name.equals(newName))) {
@@ -175,7 +175,8 @@ final class FuseNames {
             FileStatus status = statusOf(s, directory, name);
             s.expect(parent, name, Inotify.DELETE);
             Link link = isLink(status) ? s.share.links().at(directory, name) : null;
-            s.share.change(directory, () -> directory.unlink(name, isDirectory));
+            Runnable unlink = () -> directory.unlink(name, isDirectory);
+            s.share.links().remove(directory, name, () -> s.share.change(directory, unlink));
             if (link != null) {
                 s.expectLinkOwners(parent);
                 s.share.links().replaced(directory, name, link, null);

@@ -3,6 +3,7 @@ package io.queztl.devices.virtio.fs;
 import static io.queztl.devices.share.Errno.*;
 import static io.queztl.devices.virtio.fs.FuseLayout.*;
 
+import io.queztl.devices.share.LinkOwners;
 import io.queztl.devices.share.ShareException;
 import io.queztl.devices.virtio.DescriptorChain;
 import io.queztl.devices.virtio.HeldChain;
@@ -127,7 +128,11 @@ final class FuseRequest {
     /** One name in a directory, which leads nowhere else. */
     String name() {
         String name = string();
-        if (name.isEmpty() || name.equals(".") || name.equals("..") || name.indexOf('/') >= 0) {
+        if (name.isEmpty()
+                || name.equals(".")
+                || name.equals("..")
+                || name.indexOf('/') >= 0
+                || name.equals(LinkOwners.FOLDER)) {
             throw new ShareException(EINVAL);
         }
         if (name.length() > MAX_NAME) {

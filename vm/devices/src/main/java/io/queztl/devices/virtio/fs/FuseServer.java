@@ -1,6 +1,5 @@
 package io.queztl.devices.virtio.fs;
 
-import io.queztl.machine.memory.GuestMemory;
 import static io.queztl.devices.share.Errno.*;
 import static io.queztl.devices.virtio.fs.FuseLayout.*;
 import static io.queztl.devices.virtio.fs.FuseLayout.HANDLE_KILLPRIV_V2;
@@ -13,6 +12,7 @@ import io.queztl.devices.virtio.MalformedRingException;
 import io.queztl.devices.virtio.fs.VirtioFsState.Unlock;
 import io.queztl.images.disk.ScatterList;
 import io.queztl.linux.LinuxException;
+import io.queztl.machine.memory.GuestMemory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -97,7 +97,7 @@ final class FuseServer {
         });
         gate.addRefresh(outdated);
         gate.addStores(
-() -> session.mappings.requestWriteBack(), () -> session.mappings.hasStores());
+                () -> session.mappings.requestWriteBack(), () -> session.mappings.hasStores());
     }
 
     /**

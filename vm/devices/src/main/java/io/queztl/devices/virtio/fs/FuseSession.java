@@ -1,6 +1,5 @@
 package io.queztl.devices.virtio.fs;
 
-import io.queztl.machine.memory.GuestMemory;
 import static io.queztl.devices.share.Errno.*;
 
 import io.queztl.devices.share.GuestAcls.Inheritance;
@@ -16,6 +15,7 @@ import io.queztl.linux.HostFolder.Inode;
 import io.queztl.linux.HostFolder.OpenFile;
 import io.queztl.linux.Inotify;
 import io.queztl.linux.LinuxException;
+import io.queztl.machine.memory.GuestMemory;
 import org.jspecify.annotations.Nullable;
 
 /** The guest's state for one mount. */

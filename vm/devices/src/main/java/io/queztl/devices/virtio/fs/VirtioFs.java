@@ -51,10 +51,10 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
     public static final int PCI_CLASS = 0x01_8000;
 
     /**
-     * The {@code ioctl} by which a patched kernel announces a shared mapping of a file. The
-     * result 1 asks it to drop the file's pages. The argument has the mapping's VM_WRITE, the
-     * physical address of the {@code xa_flags} of the file's pages, and above {@link
-     * #MAPPED_ADDRESS_BITS} the distance from there to its tree of pending writes, or 0.
+     * The {@code ioctl} by which a patched kernel announces a shared mapping of a file. The result
+     * 1 asks it to drop the file's pages. The argument has the mapping's VM_WRITE, the physical
+     * address of the {@code xa_flags} of the file's pages, and above {@link #MAPPED_ADDRESS_BITS}
+     * the distance from there to its tree of pending writes, or 0.
      */
     public static final int MAPPED = 'Q' << 8 | 0xf1;
 
@@ -64,7 +64,9 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
     /** The {@code ioctl} that precedes an append which Linux may split, with its length. */
     public static final int APPENDING = MAPPED + 1;
 
-    /** The {@code ioctl} that follows such an append if it was cut short, and corrects its result. */
+    /**
+     * The {@code ioctl} that follows such an append if it was cut short, and corrects its result.
+     */
     public static final int APPENDED = MAPPED + 2;
 
     /** The bit that a patched kernel sets in the number of each request after INIT. */

@@ -155,7 +155,8 @@ final class NinePNames {
     private void unlink(int parent, String name, boolean directory) {
         try (Entry entry = fids.find(parent)) {
             Link link = session.share.links().at(entry, name);
-            in(entry, () -> entry.unlink(name, directory));
+            Runnable unlink = () -> entry.unlink(name, directory);
+            session.share.links().remove(entry, name, () -> in(entry, unlink));
             session.share.links().replaced(entry, name, link, null);
         }
         fids.tree().removed(parent, name);

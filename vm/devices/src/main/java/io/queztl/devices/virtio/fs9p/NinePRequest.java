@@ -3,6 +3,7 @@ package io.queztl.devices.virtio.fs9p;
 import static io.queztl.devices.share.Errno.*;
 import static io.queztl.devices.virtio.fs9p.NinePLayout.*;
 
+import io.queztl.devices.share.LinkOwners;
 import io.queztl.devices.share.ShareException;
 import io.queztl.devices.virtio.DescriptorChain;
 import java.nio.charset.StandardCharsets;
@@ -78,6 +79,7 @@ final class NinePRequest {
         if (name.isEmpty()
                 || name.equals(".")
                 || name.equals("..")
+                || name.equals(LinkOwners.FOLDER)
                 || name.indexOf('/') >= 0
                 || name.indexOf('\0') >= 0) {
             throw new ShareException(EINVAL);

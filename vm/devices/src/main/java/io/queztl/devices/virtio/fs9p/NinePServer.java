@@ -3,6 +3,7 @@ package io.queztl.devices.virtio.fs9p;
 import static io.queztl.devices.share.Errno.*;
 import static io.queztl.devices.virtio.fs9p.NinePLayout.*;
 
+import io.queztl.devices.share.LinkOwners;
 import io.queztl.devices.share.Notes;
 import io.queztl.devices.share.PathTree;
 import io.queztl.devices.share.RangeLock;
@@ -187,7 +188,9 @@ final class NinePServer {
         try {
             for (; done < count; done++) {
                 String name = r.string();
-                if (name.equals("..")) {
+                if (name.equals(LinkOwners.FOLDER)) {
+                    throw new ShareException(EINVAL);
+                } else if (name.equals("..")) {
                     int parent = tree.parent(node);
                     tree.keep(parent);
                     tree.release(node);

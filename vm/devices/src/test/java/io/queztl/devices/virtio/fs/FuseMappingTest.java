@@ -1,7 +1,5 @@
 package io.queztl.devices.virtio.fs;
 
-import java.nio.file.StandardOpenOption;
-import java.nio.file.Path;
 import static io.queztl.devices.share.Errno.EIO;
 import static io.queztl.devices.virtio.fs.FuseLayout.*;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -11,6 +9,8 @@ import io.queztl.testkit.random.Seeds;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
 import java.util.Random;
 import org.junit.jupiter.api.Test;

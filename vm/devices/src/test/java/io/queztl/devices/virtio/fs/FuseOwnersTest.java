@@ -5,12 +5,16 @@ import static io.queztl.devices.virtio.fs.FuseLayout.OUT_HEADER;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.devices.share.DefaultOwner;
+import io.queztl.devices.share.Errno;
+import io.queztl.devices.share.LinkOwners;
 import io.queztl.devices.share.Share;
 import io.queztl.linux.FileStatus;
 import io.queztl.linux.HostFolder;
 import io.queztl.linux.HostFolder.Entry;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 
@@ -121,17 +125,39 @@ class FuseOwnersTest extends FuseFixture {
     }
 
     @Test
-    void directoryWithTooManyLinks_dropsThoseThatAreGone_andThenWarns() throws Exception {
-        makeLink(FuseLayout.ROOT_ID, "gone", 7);
-        Files.delete(shared.resolve("gone"));
+    void directoryWithManyLinks_dropsThoseThatAreGone_andThenGetsAHiddenFolder() throws Exception {
+        long sub = ok(FuseLayout.MKDIR, FuseLayout.ROOT_ID, 0777, 0, "sub").getLong();
+        Path hidden = shared.resolve("sub").resolve(LinkOwners.FOLDER);
+        makeLink(sub, "gone", 7);
+        Files.delete(shared.resolve("sub/gone"));
         for (int i = 0; i < 510; i++) {
-            makeLink(FuseLayout.ROOT_ID, "l" + i, 7);
+            makeLink(sub, "l" + i, 7);
         }
+        assertThat(hidden).doesNotExist();
+        makeLink(sub, "removed", 7);
+        ok(FuseLayout.UNLINK, sub, "removed");
+        assertThat(hidden).doesNotExist();
+        makeLink(sub, "last", 8);
+        ok(FuseLayout.RENAME, sub, sub, "last", "moved");
+        assertThat(ownerInCopy("sub/l509")).isEqualTo(7);
+        assertThat(ownerInCopy("sub/moved")).isEqualTo(8);
+        assertThat(errno(FuseLayout.RMDIR, FuseLayout.ROOT_ID, "sub")).isEqualTo(Errno.ENOTEMPTY);
+
+        try (Stream<Path> all = Files.list(shared.resolve("sub"))) {
+            for (Path link : all.filter(Files::isSymbolicLink).toList()) {
+                Files.delete(link);
+            }
+        }
+        assertThat(hidden).isNotEmptyDirectory();
+        assertThat(errno(FuseLayout.LOOKUP, sub, LinkOwners.FOLDER)).isEqualTo(Errno.EINVAL);
+        long handle = ok(FuseLayout.OPENDIR, sub, 0, 0).getLong();
+        assertThat(
+                        StandardCharsets.ISO_8859_1
+                                .decode(ok(FuseLayout.READDIR, sub, handle, 0L, 4096))
+                                .toString())
+                .doesNotContain(LinkOwners.FOLDER);
+        ok(FuseLayout.RMDIR, FuseLayout.ROOT_ID, "sub");
         assertThat(warnings).isEmpty();
-        makeLink(FuseLayout.ROOT_ID, "last", 7);
-        assertThat(owner(lookUp("last"))).isEqualTo(7);
-        assertThat(warnings).singleElement().asString().contains("too many symbolic links");
-        assertThat(ownerInCopy("l509")).isEqualTo(7);
     }
 
     @Test
