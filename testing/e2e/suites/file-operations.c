@@ -8,6 +8,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,10 +16,11 @@
 #include <sys/mman.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
+#include <sys/uio.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
-static char text[4096];
+static char text[1 << 14];
 static int kept = -1, scratch, pipes[2];
 static char *mapped;
 
@@ -116,7 +118,7 @@ static int map_shared(const char *path, int n) {
     if (shared) munmap(shared, SHARED_BYTES);
     closing(shared_file, 0);
     shared_file = open(path, O_RDWR | O_CREAT, 0666);
-    if (shared_file < 0 || ftruncate(shared_file, SHARED_BYTES) < 0) return -1;
+    if (shared_file < 0 || fallocate(shared_file, 0, 0, SHARED_BYTES) < 0) return -1;
     shared = mmap(0, SHARED_BYTES, n < 5000 ? PROT_READ | PROT_WRITE : PROT_READ, MAP_SHARED, shared_file, 0);
     if (shared == MAP_FAILED) return -1;
     (void) *(volatile unsigned char *) shared;
@@ -162,21 +164,27 @@ static int try_lock(const char *path, int n) {
     return flock(locked_file, (n % 3 == 0 ? LOCK_EX : n % 3 == 1 ? LOCK_SH : LOCK_UN) | LOCK_NB);
 }
 
-/* Appends lines of one letter, with one write each. */
+/* Appends lines of one letter, with one call each. The number chooses the way, the pieces and the length. */
 static int append_lines(const char *path, int n) {
-    static char line[10000];
-    int file = open(path, (n % 2 ? O_WRONLY : O_RDWR) | O_CREAT | O_APPEND, 0666);
-    memset(line, 'a' + n % 26, n);
-    line[n] = '\n';
-    for (int i = 0; i < 100; i++) {
-        if (write(file, line, n + 1) != n + 1) return closing(file, -1);
+    static char line[2000000];
+    struct iovec pieces[300];
+    int way = n / 2 % 4, count = n % 7 ? 1 + n % 3 : 300, large = n % 5 == 0, length = large ? n * 200 : n;
+    int file = open(path, (n % 2 ? O_WRONLY : O_RDWR) | O_CREAT | (way < 2 ? O_APPEND : 0), 0666);
+    if (way == 2 && fcntl(file, F_SETFL, O_APPEND) < 0) return closing(file, -1);
+    memset(line, 'a' + length % 26, length);
+    line[length++] = '\n';
+    for (long i = 0; i < count; i++) {
+        pieces[i] = (struct iovec) {line + i * length / count, (i + 1) * length / count - i * length / count};
+    }
+    for (int i = 0; i < (large ? 3 : 100); i++) {
+        if (pwritev2(file, pieces, count, -1, way == 3 ? RWF_APPEND : 0) != length) return closing(file, -1);
         usleep(100);
     }
     return closing(file, 0);
 }
 
 static int count_whole_lines(const char *path) {
-    static char line[1 << 16];
+    static char line[1 << 21];
     int count = 0;
     FILE *file = fopen(path, "r");
     if (!file) return -1;
@@ -201,7 +209,39 @@ static int describe_owner(const char *path) {
     return sprintf(text, "%o %d:%d %x", status.st_mode, status.st_uid, status.st_gid, capabilities[1]);
 }
 
+/* Adds a file, and all that is below it, to the text. */
+static int describe_tree(const char *path, const char *name, int with_owners) {
+    static unsigned char data[1 << 16];
+    struct stat status;
+    struct dirent **names;
+    unsigned hash = 0, capabilities[6] = {0};
+    if (lstat(path, &status) < 0) return -1;
+    int file = S_ISREG(status.st_mode) ? open(path, O_RDONLY) : -1;
+    long bytes = closing(file, file >= 0 ? read(file, data, sizeof data) : readlink(path, (char *) data, sizeof data));
+    for (long i = 0; i < bytes; i++) hash = hash * 31 + data[i];
+    lgetxattr(path, "security.capability", capabilities, sizeof capabilities);
+    snprintf(text + strlen(text), sizeof text - strlen(text), "%s %o %d:%d %x %ld %x; ", name, *name ? status.st_mode : 0,
+             with_owners * status.st_uid, with_owners * status.st_gid, capabilities[1], bytes, hash);
+    for (int i = 0, count = S_ISDIR(status.st_mode) ? scandir(path, &names, 0, alphasort) : 0; i < count; i++) {
+        char below[4096];
+        sprintf(below, "%s/%s", path, names[i]->d_name);
+        if (names[i]->d_name[0] != '.' && describe_tree(below, names[i]->d_name, with_owners) < 0) return -1;
+    }
+    return 0;
+}
+
+/* Writes until that fails. */
+static int fill(const char *path) {
+    static char data[1 << 18];
+    int file = open(path, O_WRONLY | O_CREAT, 0666);
+    while (write(file, data, sizeof data) > 0) {}
+    return closing(file, -1);
+}
+
 static int perform(const char *what, const char *path, const char *word) {
+    if (!strcmp(what, "exit")) _exit(0);
+    if (!strcmp(what, "tree")) return describe_tree(path, "", !strcmp(word, "owners"));
+    if (!strcmp(what, "fill")) return fill(path);
     if (!strcmp(what, "map")) return map_shared(path, atoi(word));
     if (!strcmp(what, "store")) return store(atoi(path), atoi(word), 1);
     if (!strcmp(what, "store-by-write")) return store(atoi(path), atoi(word), 0);
@@ -251,6 +291,7 @@ int main(void) {
     scratch = open(".", O_TMPFILE | O_RDWR, 0600);
     if (!getcwd(top, sizeof top) || scratch < 0 || pipe(pipes)) return 1;
     umask(0);
+    signal(SIGTERM, _exit); /* Process 1 would ignore it. */
     while (scanf("%15s %63s %63s", what, words[0], words[1]) == 3) {
         for (int i = 0; i < 2; i++) sprintf(paths[i], "%s%s", words[i][0] == '/' ? top : "", words[i]);
         memset(text, 0, sizeof text);

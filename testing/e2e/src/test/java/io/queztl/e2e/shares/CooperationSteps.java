@@ -8,8 +8,8 @@ import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
 /**
- * Random steps of {@code file-operations} in which the host, process 0, and two VMs work together.
- * Each kind has files of its own.
+ * Random steps of {@code file-operations} in which the host, process 0, and two containers work
+ * together. Each kind has files of its own.
  */
 final class CooperationSteps {
     /** A line for one process. */
@@ -18,7 +18,7 @@ final class CooperationSteps {
     /** Calls that run at the same time. */
     record Step(List<Call> calls) {}
 
-    private static final int PROCESSES = 3;
+    private static final int PROCESSES = Workers.COUNT;
 
     /** The mapped file itself, another file and a directory. */
     private static final List<String> LOCKS = List.of("/mapped", "/lock", "/lock-folder");

@@ -3,13 +3,10 @@ package io.queztl.e2e.shares;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.queztl.e2e.shares.CooperationSteps.Call;
-import io.queztl.e2e.shares.CooperationSteps.Step;
 import io.queztl.e2e.support.GuestProgram;
 import io.queztl.e2e.support.OrdinaryUser;
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.testkit.LongTest;
-import io.queztl.testkit.random.Seeds;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.Writer;
@@ -18,9 +15,6 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Random;
-import java.util.function.Supplier;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -31,35 +25,6 @@ import org.junit.jupiter.api.Timeout;
 class SharedFilesTest extends OwnFoldersFixture {
     private static final String SQLITE = "/usr/bin/sqlite3";
     private static final String UNPACK = "tar xf /tools/tools.tar -C / && ";
-
-    private static final List<String> OPERATIONS =
-            List.of(
-                    "cd mkdir mkdir rmdir list move rename link unlink unlink write append chmod label read read keep read-kept write-kept pages pages pages umask"
-                            .split(" "));
-
-    private static final int SETTLED = 10;
-    private static final List<String> WAYS = List.of("sendfile", "splice", "copy", "map");
-
-    /**
-     * The host neither sees nor inherits the ACLs of guests, so only VMs do this, and default ACLs
-     * stay in /c.
-     */
-    private static final List<String> ACL_OPERATIONS =
-            List.of(
-                    "mkdir /c",
-                    "mkdir /c/d",
-                    "rmdir /c/d",
-                    "set-default /c",
-                    "set-default /c/d",
-                    "write /c/f",
-                    "unlink /c/f",
-                    "chmod /c/f",
-                    "acls /c/d",
-                    "acls /c/f",
-                    "set-acl /f",
-                    "set-acl f",
-                    "acls /f",
-                    "acls f");
 
     private final List<Process> started = new ArrayList<>();
     private Path tools = Path.of("");
@@ -125,129 +90,6 @@ class SharedFilesTest extends OwnFoldersFixture {
     private static String answer(Process process, String line) throws IOException {
         process.outputWriter().append(line).append('\n').flush();
         return String.valueOf(process.inputReader().readLine());
-    }
-
-    private static String randomOperation(Random random, boolean inVm) {
-        if (inVm && random.nextInt(3) == 0) {
-            return ACL_OPERATIONS.get(random.nextInt(ACL_OPERATIONS.size()))
-                    + " "
-                    + random.nextInt(10_000);
-        }
-        Supplier<String> directory =
-                () ->
-                        "/"
-                                + "ab".charAt(random.nextInt(2))
-                                + (random.nextBoolean()
-                                        ? ""
-                                        : "/" + "ab".charAt(random.nextInt(2)));
-        Supplier<String> file =
-                () ->
-                        (random.nextBoolean() ? "" : directory.get() + "/")
-                                + "fg".charAt(random.nextInt(2));
-        String what = OPERATIONS.get(random.nextInt(OPERATIONS.size()));
-        return switch (what) {
-            case "cd", "mkdir", "rmdir", "list" -> what + " " + directory.get() + " -";
-            case "pages" -> "pages " + WAYS.get(random.nextInt(WAYS.size())) + " -";
-            case "move" -> "rename " + directory.get() + " " + directory.get();
-            case "rename", "link" -> what + " " + file.get() + " " + file.get();
-            default -> what + " " + file.get() + " " + random.nextInt(10_000);
-        };
-    }
-
-    /** The oracle is the host's kernel, with three processes in another folder. */
-    @Test
-    void randomOperationsOfTwoVmsAndTheHost_giveTheResultsOfALocalFolder() throws Exception {
-        String operations = GuestProgram.compile("file-operations", tools).toString();
-        Path local = Files.createDirectory(folder.resolve("local"));
-        List<Process> shared = new ArrayList<>(List.of(host(operations)));
-        List<Process> oracles = new ArrayList<>();
-        for (int i = 0; i < 3; i++) {
-            oracles.add(start(new ProcessBuilder(operations).directory(local.toFile())));
-            if (i > 0) {
-                shared.add(start(own.builder(guest("echo ready; file-operations", "-i"))));
-            }
-        }
-        awaitLine(shared.get(1), "ready");
-        awaitLine(shared.get(2), "ready");
-        // Random steps seldom have one process write the file that another keeps.
-        answer(shared.get(0), "write /kept -");
-        answer(shared.get(1), "keep /kept -");
-        for (String way : WAYS) {
-            answer(shared.get(WAYS.indexOf(way) % 2 * 2), "write /kept " + way);
-            assertThat(answer(shared.get(1), "pages " + way + " -")).endsWith(" " + way);
-        }
-        answer(oracles.get(0), "write /kept " + WAYS.getLast());
-        answer(oracles.get(1), "keep /kept -");
-        Random random = new Random(Seeds.seed("SharedFilesTest.random"));
-        CooperationSteps together = new CooperationSteps(random);
-        compare(together.setUp(), shared, oracles);
-        for (int step = 0; step < Integer.getInteger("queztl.test.steps", 1500); step++) {
-            int who = random.nextInt(3);
-            String line = randomOperation(random, who > 0);
-            assertThat(answer(shared.get(who), line))
-                    .as("step %d by process %d: %s", step, who, line)
-                    .isEqualTo(answer(oracles.get(who), line));
-            if (step % 25 == 0) {
-                compare(together.next(), shared, oracles);
-            }
-            if (step % 2 == 0) {
-                String change = changeOfSettledFile(random);
-                String status = "stat " + change.split(" ", -1)[1] + " -";
-                assertThat(answer(shared.get(who), change))
-                        .as("step %d by process %d: %s", step, who, change)
-                        .isEqualTo(answer(oracles.get(who), change));
-                for (int vm = 1; vm < 3; vm++) {
-                    assertThat(answer(shared.get(vm), status))
-                            .as("step %d in VM %d, after %s by %d", step, vm, change, who)
-                            .isEqualTo(answer(oracles.get(vm), status));
-                    String other = "stat /s" + random.nextInt(SETTLED) + " -";
-                    assertThat(answer(shared.get(vm), other))
-                            .as("step %d in VM %d: %s", step, vm, other)
-                            .isEqualTo(answer(oracles.get(vm), other));
-                }
-            }
-        }
-        try (Stream<Path> owned = Files.list(data.resolve("owned"))) {
-            for (Path file : owned.filter(Files::isRegularFile).toList()) {
-                assertThat((int) Files.getAttribute(file, "unix:mode") & 06000)
-                        .as("set-ID bits on the host")
-                        .isZero();
-            }
-        }
-    }
-
-    private static void compare(List<Step> steps, List<Process> shared, List<Process> oracles)
-            throws IOException {
-        for (Step step : steps) {
-            assertThat(answers(step, shared))
-                    .as("%s of %s", step, steps)
-                    .isEqualTo(answers(step, oracles));
-        }
-    }
-
-    private static List<String> answers(Step step, List<Process> processes) throws IOException {
-        for (Call call : step.calls()) {
-            processes.get(call.who()).outputWriter().append(call.line()).append('\n').flush();
-        }
-        List<String> answers = new ArrayList<>();
-        for (Call call : step.calls()) {
-            answers.add(String.valueOf(processes.get(call.who()).inputReader().readLine()));
-        }
-        return answers;
-    }
-
-    /** These files change so seldom that the VMs mostly have delegations of them. */
-    private static String changeOfSettledFile(Random random) {
-        List<String> all =
-                List.of(
-                        "write", "write", "append", "chmod", "unlink", "rename", "link", "keep",
-                        "stat", "stat", "stat");
-        String what = all.get(random.nextInt(all.size()));
-        String second =
-                what.matches("rename|link")
-                        ? "/s" + random.nextInt(SETTLED)
-                        : String.valueOf(random.nextInt(10_000));
-        return what + " /s" + random.nextInt(SETTLED) + " " + second;
     }
 
     @Test
@@ -430,5 +272,17 @@ class SharedFilesTest extends OwnFoldersFixture {
         String script = "grep -q '/mnt/old 9p' /proc/mounts && shared-files try /mnt/old/lock";
         assertThat(own.done(guest(script, "--share", data + ":old:rw,9p")))
                 .isEqualTo("flock busy, fcntl busy\n");
+    }
+
+    @Test
+    @LongTest
+    void nineP_readsWhatOthersHaveWrittenToAnOpenFile() throws Exception {
+        Path file = Files.writeString(data.resolve("file"), "1\n2\n");
+        Process vm =
+                start(own.builder(guest("echo ready; sh", "-i", "--share", data + ":old:rw,9p")));
+        awaitLine(vm, "ready");
+        assertThat(answer(vm, "exec 3</mnt/old/file; read a <&3; echo $a")).isEqualTo("1");
+        Files.writeString(file, "1\n3\n4\n");
+        assertThat(answer(vm, "read a <&3; read b <&3; echo $a $b")).isEqualTo("3 4");
     }
 }
