@@ -21,7 +21,7 @@ import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** How ACLs are stored; {@code SharedFilesTest} compares what a guest sees with a local folder. */
+/** How ACLs are stored; {@code RandomFilesTest} compares what a guest sees with a local folder. */
 class FuseAclTest extends FuseFixture {
     private static final String ACCESS = "system.posix_acl_access";
     private static final String DEFAULT = "system.posix_acl_default";
