@@ -19,9 +19,11 @@ final class ChangedBytes {
     /** For more runs of changed bytes, a mapping is quicker than a system call for each. */
     private static final int FEW_RUNS = 4;
 
-    private static final long LOW_BITS = 0x0101_0101_0101_0101L, HIGH_BITS = LOW_BITS << 7;
+    private static final long HIGH_BITS = 0x8080_8080_8080_8080L;
+    private static final ValueLayout.OfLong LITTLE_LONG =
+            ValueLayout.JAVA_LONG_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
     private static final VarHandle WORD =
-            MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.nativeOrder());
+            MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
 
     final byte[] before;
     final byte[] after;
@@ -54,7 +56,7 @@ final class ChangedBytes {
 
     private int nextUnchanged(int start, int end) {
         int at = start;
-        while (at + Long.BYTES <= end && isAllChanged(at)) {
+        while (at + Long.BYTES <= end && changedBytes(at) == HIGH_BITS) {
             at += Long.BYTES;
         }
         while (at < end && before[at] != after[at]) {
@@ -63,9 +65,10 @@ final class ChangedBytes {
         return at;
     }
 
-    private boolean isAllChanged(int at) {
+    /** Returns the high bit of each changed byte of a word. */
+    private long changedBytes(int at) {
         long difference = (long) WORD.get(before, at) ^ (long) WORD.get(after, at);
-        return (difference - LOW_BITS & ~difference & HIGH_BITS) == 0;
+        return ((difference & ~HIGH_BITS) + ~HIGH_BITS | difference) & HIGH_BITS;
     }
 
     /** Returns false if a mapping does not work; {@code write(2)} then reports any real error. */
@@ -83,16 +86,22 @@ final class ChangedBytes {
     }
 
     private void store(MemorySegment target, int start, int length) {
-        for (int i = 0; i < length; ) {
-            if (i + Long.BYTES <= length && isAllChanged(start + i)) {
-                target.set(ValueLayout.JAVA_LONG_UNALIGNED, i, (long) WORD.get(after, start + i));
-                i += Long.BYTES;
+        int i = 0;
+        for (; i + Long.BYTES <= length; i += Long.BYTES) {
+            long changed = changedBytes(start + i);
+            long word = (long) WORD.get(after, start + i);
+            if (changed == HIGH_BITS) {
+                target.set(LITTLE_LONG, i, word);
                 continue;
             }
-            for (int wordEnd = Math.min(i + Long.BYTES, length); i < wordEnd; i++) {
-                if (before[start + i] != after[start + i]) {
-                    target.set(ValueLayout.JAVA_BYTE, i, after[start + i]);
-                }
+            for (; changed != 0; changed &= changed - 1) {
+                int shift = Long.numberOfTrailingZeros(changed) & -Byte.SIZE;
+                target.set(ValueLayout.JAVA_BYTE, i + shift / Byte.SIZE, (byte) (word >>> shift));
+            }
+        }
+        for (; i < length; i++) {
+            if (before[start + i] != after[start + i]) {
+                target.set(ValueLayout.JAVA_BYTE, i, after[start + i]);
             }
         }
     }

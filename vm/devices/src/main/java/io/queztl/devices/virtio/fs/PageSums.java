@@ -25,7 +25,7 @@ final class PageSums {
     /** The mixtures of so many differences take less than a millisecond to try. */
     private static final int MOST_DIFFERENCES = 10;
 
-    private static final long NONE = 0;
+    private static final long NONE = 0, OF_ZEROS = sum(Twins.ZEROS, 0);
 
     private record Group(int node, long number) {
         static Group of(int node, long page) {
@@ -40,11 +40,11 @@ final class PageSums {
 
     private final BitSet nodes = new BitSet();
 
-    /** Stores the checksum of the page at an offset. */
-    void put(int node, long page, byte[] twin) {
+    /** Stores the checksum of the page at an offset, whose twin is in an array. */
+    void put(int node, long page, byte[] twin, int start) {
         Group group = Group.of(node, page);
         long[] sums = groups.get(group) instanceof long[] known ? known : new long[PAGES_OF_GROUP];
-        sums[index(page)] = sum(twin);
+        sums[index(page)] = twin == Twins.ZEROS ? OF_ZEROS : sum(twin, start);
         groups.putLast(group, sums);
         nodes.set(node);
         if (groups.size() > MOST_GROUPS) {
@@ -59,8 +59,16 @@ final class PageSums {
         }
     }
 
+    boolean hasAny(int node) {
+        return nodes.get(node);
+    }
+
     boolean has(int node, long page) {
-        return nodes.get(node) && get(node, page) != NONE;
+        return hasAny(node) && get(node, page) != NONE;
+    }
+
+    boolean isOfZeros(int node, long page) {
+        return get(node, page) == OF_ZEROS;
     }
 
     private long get(int node, long page) {
@@ -71,19 +79,19 @@ final class PageSums {
         return Math.floorMod(page / PAGE, PAGES_OF_GROUP);
     }
 
-    private static long sum(byte[] page) {
+    private static long sum(byte[] bytes, int start) {
         CRC32C high = new CRC32C();
         CRC32 low = new CRC32();
-        high.update(page);
-        low.update(page);
+        high.update(bytes, start, PAGE);
+        low.update(bytes, start, PAGE);
         return high.getValue() << 32 | low.getValue() | 1;
     }
 
     /** Returns a page's twin, given the host's and the guest's versions; null if none is found. */
     byte @Nullable [] find(int node, long page, byte[] host, byte[] guest) {
         long wanted = get(node, page);
-        for (byte[] usual : List.of(host, guest, new byte[PAGE])) {
-            if (sum(usual) == wanted) {
+        for (byte[] usual : List.of(host, guest)) {
+            if (sum(usual, 0) == wanted) {
                 return usual;
             }
         }
@@ -98,7 +106,7 @@ final class PageSums {
             Difference changed = differences.get(bit);
             byte[] source = ((i ^ i >> 1) >> bit & 1) != 0 ? guest : host;
             System.arraycopy(source, changed.start, twin, changed.start, changed.length);
-            if (sum(twin) == wanted) {
+            if (sum(twin, 0) == wanted) {
                 return twin;
             }
         }

@@ -4,9 +4,11 @@ import io.queztl.images.disk.ScatterList;
 import io.queztl.linux.HostFile;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.SequencedMap;
 import java.util.function.IntFunction;
@@ -28,12 +30,15 @@ final class Twins {
     static final int MOST =
             (int) (Math.min(64 << 20, Runtime.getRuntime().maxMemory() / 16) / PAGE);
 
+    private static final int BULK_BYTES = 16 * PAGE;
+
     /** The twin of most pages of a new file. It is never changed. */
-    private static final byte[] ZEROS = new byte[PAGE];
+    static final byte[] ZEROS = new byte[PAGE];
 
     /** By node and offset; the page that the guest has read or written last comes last. */
     private final Map<Integer, SequencedMap<Long, byte[]>> byNode = new HashMap<>();
 
+    private final List<byte[]> spare = new ArrayList<>();
     private final PageSums sums = new PageSums();
     private final IntFunction<HostFile> files;
     private final MemorySegment buffer = Arena.ofAuto().allocate(PAGE);
@@ -59,6 +64,7 @@ final class Twins {
         if (byNode.remove(node) instanceof SequencedMap<Long, byte[]> pages) {
             count -= pages.size();
             sums.remove(node);
+            spare.clear();
         }
     }
 
@@ -93,19 +99,41 @@ final class Twins {
             int to = Math.min(at + PAGE, end);
             if (to - from == PAGE) {
                 boolean zeros = Arrays.equals(changes.after, from, to, ZEROS, 0, PAGE);
-                put(node, first + at, zeros ? ZEROS : Arrays.copyOfRange(changes.after, from, to));
+                put(node, first + at, zeros ? ZEROS : copy(changes.after, from));
             } else if (changeable(node, first + at) instanceof byte[] twin) {
                 System.arraycopy(changes.after, from, twin, from - at, to - from);
             }
         }
     }
 
+    /** Twins live too long for the garbage collector's liking, so their arrays are used again. */
+    private byte[] copy(byte[] source, int start) {
+        byte[] twin = spare.isEmpty() ? new byte[PAGE] : spare.removeLast();
+        System.arraycopy(source, start, twin, 0, PAGE);
+        return twin;
+    }
+
+    private void recycle(byte[] twin) {
+        if (twin != ZEROS && spare.size() + count <= limit) {
+            spare.add(twin);
+        }
+    }
+
     private void put(int node, long page, byte[] twin) {
-        if (!(byNode.get(node) instanceof SequencedMap<Long, byte[]> pages)
-                || pages.putLast(page, twin) != null
-                || ++count <= limit) {
+        if (!(byNode.get(node) instanceof SequencedMap<Long, byte[]> pages)) {
             return;
         }
+        if (pages.putLast(page, twin) instanceof byte[] earlier) {
+            if (earlier != twin) {
+                recycle(earlier);
+            }
+        } else if (++count > limit) {
+            evict(node, pages);
+        }
+    }
+
+    /** Reduces the oldest twin of a large file, if possible of the given one, to its checksum. */
+    private void evict(int node, SequencedMap<Long, byte[]> pages) {
         int large = node;
         SequencedMap<Long, byte[]> most = pages;
         if (pages.size() <= Math.max(1, limit / byNode.size())) {
@@ -117,16 +145,17 @@ final class Twins {
             }
         }
         Map.Entry<Long, byte[]> oldest = most.pollFirstEntry();
-        sums.put(large, oldest.getKey(), oldest.getValue());
+        sums.put(large, oldest.getKey(), oldest.getValue(), 0);
         count--;
+        recycle(oldest.getValue());
     }
 
     /**
      * Returns a page's twin, or null.
      *
-     * @param guest the guest's version of the page, if that is known
+     * @param stored where {@code changes.after} has the guest's version of the page, or -1
      */
-    private byte @Nullable [] find(int node, long page, byte @Nullable [] guest) {
+    private byte @Nullable [] find(int node, long page, int stored) {
         if (!(byNode.get(node) instanceof SequencedMap<Long, byte[]> pages)) {
             return null;
         }
@@ -136,17 +165,24 @@ final class Twins {
         if (!sums.has(node, page)) {
             return null;
         }
+        if (sums.isOfZeros(node, page)) {
+            return ZEROS;
+        }
         byte[] host = new byte[PAGE];
         long read = files.apply(node).readAll(page, buffer);
         MemorySegment.copy(buffer, 0, MemorySegment.ofArray(host), 0, read);
-        return sums.find(node, page, host, guest == null ? host : guest);
+        return sums.find(
+                node,
+                page,
+                host,
+                stored < 0 ? host : Arrays.copyOfRange(changes.after, stored, stored + PAGE));
     }
 
     private byte @Nullable [] changeable(int node, long page) {
-        if (!(find(node, page, null) instanceof byte[] found)) {
+        if (!(find(node, page, -1) instanceof byte[] found)) {
             return null;
         }
-        byte[] twin = found == ZEROS ? new byte[PAGE] : found;
+        byte[] twin = found == ZEROS ? copy(ZEROS, 0) : found;
         put(node, page, twin);
         return twin;
     }
@@ -184,11 +220,9 @@ final class Twins {
         boolean complete = true;
         for (int at = 0; at < end; at += PAGE) {
             long page = first + at;
-            boolean summed = sums.has(node, page);
-            byte[] guest = summed ? Arrays.copyOfRange(after, at, at + PAGE) : null;
-            if (find(node, page, guest) instanceof byte[] twin) {
+            if (find(node, page, at) instanceof byte[] twin) {
                 System.arraycopy(twin, 0, before, at, PAGE);
-            } else if (alone && !summed) {
+            } else if (alone && !sums.has(node, page)) {
                 for (int i = at; i < at + PAGE; i++) {
                     before[i] = (byte) ~after[i];
                 }
@@ -198,7 +232,23 @@ final class Twins {
             }
         }
         changes.write(host, first, start, Math.clamp(host.length() - first, start, end));
-        follow(node, first, start, end + PAGE - 1 & -PAGE);
+        if (end >= BULK_BYTES && sums.hasAny(node)) {
+            keepSums(node, first, end);
+        } else {
+            follow(node, first, start, end + PAGE - 1 & -PAGE);
+        }
         return complete;
+    }
+
+    /** The twins of a large file that is written in bulk would soon be evicted anyway. */
+    private void keepSums(int node, long first, int end) {
+        for (int at = 0; at < end; at += PAGE) {
+            if (byNode.get(node) instanceof SequencedMap<Long, byte[]> pages
+                    && pages.remove(first + at) instanceof byte[] twin) {
+                count--;
+                recycle(twin);
+            }
+            sums.put(node, first + at, changes.after, at);
+        }
     }
 }

@@ -94,6 +94,18 @@ class TwinsTest {
     }
 
     @Test
+    void onlyWriter_needNotReadItsPagesAgain() throws Exception {
+        for (int round = 0; round < 50; round++) {
+            int bytes = random.nextBoolean() ? BYTES : PAGE * random.nextInt(1, PAGES);
+            for (int i = random.nextInt(BYTES); i > 0; i--) {
+                store(random.nextInt(bytes));
+            }
+            assertThat(writeBack(0, bytes, false)).isTrue();
+            assertHostIsAsExpected();
+        }
+    }
+
+    @Test
     void pageThatCannotBeMerged_isReportedAndLeftOut() throws Exception {
         for (int at = 0; at < 100; at += 2) {
             writeOnHost(at);
