@@ -3,6 +3,7 @@ package io.queztl.devices.virtio.fs;
 import static io.queztl.devices.share.Errno.*;
 import static io.queztl.devices.virtio.fs.FuseLayout.*;
 
+import io.queztl.devices.share.LinkOwners;
 import io.queztl.devices.share.ShareException;
 import io.queztl.devices.virtio.DescriptorChain;
 import io.queztl.devices.virtio.HeldChain;
@@ -34,6 +35,7 @@ final class FuseRequest {
     long node;
     int user;
     int group;
+    int thread;
 
     /** Its chain, if it is one of the {@link DeferredUnlocks}. */
     @Nullable HeldChain resumed;
@@ -50,6 +52,7 @@ final class FuseRequest {
         node = buffer.getLong(16);
         user = buffer.getInt(24);
         group = buffer.getInt(28);
+        thread = buffer.getInt(32);
         int most = opcode == WRITE ? WRITE_ARGUMENTS : opcode == BATCH_FORGET ? 8 : MAX_ARGUMENTS;
         buffer.limit(chain.read(bytes, 0, most));
         return true;
@@ -61,7 +64,7 @@ final class FuseRequest {
         queue = unlock.queue();
         opcode = unlock.opcode();
         unique = unlock.unique();
-        node = user = group = 0;
+        node = user = group = thread = 0;
         buffer.clear().put(unlock.arguments().getBytes(StandardCharsets.ISO_8859_1)).flip();
     }
 
@@ -125,7 +128,11 @@ final class FuseRequest {
     /** One name in a directory, which leads nowhere else. */
     String name() {
         String name = string();
-        if (name.isEmpty() || name.equals(".") || name.equals("..") || name.indexOf('/') >= 0) {
+        if (name.isEmpty()
+                || name.equals(".")
+                || name.equals("..")
+                || name.indexOf('/') >= 0
+                || name.equals(LinkOwners.FOLDER)) {
             throw new ShareException(EINVAL);
         }
         if (name.length() > MAX_NAME) {
