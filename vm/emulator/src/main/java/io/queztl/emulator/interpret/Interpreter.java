@@ -453,7 +453,7 @@ public final class Interpreter {
     /** Runs machine code of the host; false if it cannot be entered here. */
     private boolean runHostCode(Block b, HostEntry entry) {
         HostCpu cpu = Objects.requireNonNull(hostCpu);
-        if (!entry.region().valid()) {
+        if (!entry.region().runs(entry.part())) {
             b.host = null;
             b.count = 0;
             return false;

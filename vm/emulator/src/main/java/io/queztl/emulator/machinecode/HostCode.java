@@ -274,6 +274,7 @@ public final class HostCode {
     /** Redirects the entry of a region's part to a part of another region. */
     public synchronized void replace(HostRegion old, int oldPart, HostRegion r, int part) {
         if (old.valid() && holds(old)) {
+            old.replaced[oldPart] = true;
             redirect(old.address + old.entries[oldPart], r.address + r.entries[part]);
         }
     }

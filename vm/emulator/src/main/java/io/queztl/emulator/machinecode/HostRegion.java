@@ -57,6 +57,9 @@ public final class HostRegion implements Translated {
     /** For each part, whether a {@link Branches#hostCall} precedes its entry. */
     final boolean[] returnedTo;
 
+    /** For each part, whether its entry leads to another region. Written under the owner's lock. */
+    final boolean[] replaced;
+
     /** Farthest distances of where its branches lead. */
     int lowest, highest;
 
@@ -85,6 +88,7 @@ public final class HostRegion implements Translated {
         x87Derived = new boolean[instructions];
         entries = new int[parts];
         returnedTo = new boolean[parts];
+        replaced = new boolean[parts];
         entryDistance = new int[parts];
     }
 
@@ -129,6 +133,14 @@ public final class HostRegion implements Translated {
      */
     public int part(int offset) {
         return Arrays.binarySearch(entryDistance, offset);
+    }
+
+    /**
+     * Whether a part's entry runs that part. A {@link HostCode#replace replaced} one leads to a
+     * region that may have been invalidated since, and would then return without an instruction.
+     */
+    public boolean runs(int part) {
+        return valid && !replaced[part];
     }
 
     /** Lets the code in a frame find the {@link #announced} parts. */

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.queztl.emulator.ExecutionMode;
+import io.queztl.emulator.interpret.LateDecoder;
 import io.queztl.emulator.interpret.NewCode;
 import io.queztl.emulator.interpret.StoredCode;
 import io.queztl.emulator.machinecode.RegionArchive;
@@ -161,6 +162,24 @@ final class StoredCodeTest {
             g.cpu.mem.store8(FUNCTION + 3, 5);
             assertThat(run(g)).isEqualTo(5 * ROUNDS);
             g.code(FUNCTION, THREE);
+            assertThat(run(g)).isEqualTo(3 * ROUNDS);
+        }
+    }
+
+    /** The stored entry leads to a newer region, which is dropped with the block. */
+    @Test
+    void blockThatIsDecodedAgain_afterItsStoredEntryWasReplaced_runs() throws IOException {
+        // add r9, 3; ret; jmp 0x5000
+        String function = THREE + "ebf9";
+        runAndStore(function, 3);
+        try (Guest g = guest(function)) {
+            stored(g).open(folder, KEY);
+            // The loop calls the jump, which is not stored, and becomes hot.
+            g.code(Guest.CODE, LOOP.replace("e8f53f", "e8fa3f"));
+            for (int n = 0; n < 3; n++) {
+                assertThat(run(g)).isEqualTo(3 * ROUNDS);
+            }
+            LateDecoder.decode(g.cpu, FUNCTION);
             assertThat(run(g)).isEqualTo(3 * ROUNDS);
         }
     }
