@@ -22,6 +22,7 @@ import io.queztl.machine.cpu.AcceleratorProvider.Fitness;
 import io.queztl.machine.cpu.CpuIdentity;
 import io.queztl.machine.cpu.CpuModel;
 import io.queztl.machine.cpu.CpuNeeds;
+import io.queztl.machine.cpu.CpuTrait;
 import io.queztl.machine.cpu.Feature;
 import io.queztl.machine.cpu.SpareCpu;
 import io.queztl.machine.cpu.VmCpus;
@@ -237,9 +238,12 @@ class AcceleratorPolicyTest {
                 .contains("1000 MHz");
         History amd = guest(CpuIdentity.SOFTWARE.withTraits(Set.of()), Feature.AVX, hertz);
         assertThat(decide(spec -> spec, amd).reason()).contains("vendor");
+        assertThatThrownBy(() -> decide(AcceleratorPolicyTest::demandKvm, amd))
+                .hasMessageContainingAll("32-bit program", "--accel software");
         notices.clear();
-        assertThat(decide(AcceleratorPolicyTest::demandKvm, amd).kvm()).isNotNull();
-        assertThat(notices).singleElement().asString().contains("vendor", "safer");
+        History unprotected = guest(intel.withTraits(Set.of(CpuTrait.BTC_NO)), Feature.AVX, hertz);
+        assertThat(decide(AcceleratorPolicyTest::demandKvm, unprotected).kvm()).isNotNull();
+        assertThat(notices).singleElement().asString().contains("btc_no", "safer");
         assertThatThrownBy(() ->
                         decide(
                                 AcceleratorPolicyTest::demandKvm,

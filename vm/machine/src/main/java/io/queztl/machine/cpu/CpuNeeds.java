@@ -88,6 +88,10 @@ public record CpuNeeds(List<String> names) {
         if (hardware != null && names.contains(SAME_VENDOR) && isAmd() != hardware.isAmd()) {
             obstacles.add("the guest's vCPUs use a hypercall that faults on this host");
         }
+        if (hardware != null && !names.contains(ANY_VENDOR) && isAmd() && !hardware.isAmd()) {
+            obstacles.add(
+                    "the guest has seen an AMD CPU, so a 32-bit program would crash its kernel on this host");
+        }
         if (refusedHertz != 0) {
             obstacles.add(
                     "the guest's TSC runs at %d MHz, which the accelerator '%s' cannot provide on this host"
@@ -174,12 +178,7 @@ public record CpuNeeds(List<String> names) {
             return risks; // it would see the same CPU if it booted here
         }
         if (!names.contains(VENDOR + hardware.vendor())) {
-            risks.add(
-                    "the guest has not seen a CPU of this host's vendor, "
-                            + hardware.vendor()
-                            + (isAmd() && !hardware.isAmd()
-                                    ? ", so a 32-bit program can crash its kernel"
-                                    : ""));
+            risks.add("the guest has not seen a CPU of this host's vendor, " + hardware.vendor());
             return risks;
         }
         List<String> differences = new ArrayList<>();

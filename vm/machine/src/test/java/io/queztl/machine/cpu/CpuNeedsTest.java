@@ -88,9 +88,18 @@ class CpuNeedsTest {
     @Test
     void otherVendorsHypercall_refusesOnlySeveralVcpus() {
         CpuIdentity amd = CpuIdentity.SOFTWARE.withTraits(Set.of());
+        CpuIdentity intel = HOST.withTraits(Set.of());
         assertThat(CpuNeeds.of(ALL, amd, true).lack("kvm", ALL, HOST)).contains("hypercall");
-        assertThat(CpuNeeds.of(ALL, amd, false).lack("kvm", ALL, HOST)).isNull();
+        assertThat(CpuNeeds.of(ALL, intel, true).lack("kvm", ALL, amd)).contains("hypercall");
+        assertThat(CpuNeeds.of(ALL, intel, false).lack("kvm", ALL, amd)).isNull();
         assertThat(CpuNeeds.of(ALL, amd, true).lack("kvm", ALL, amd)).isNull();
+    }
+
+    @Test
+    void guestOfAnAmdCpu_isRefusedOnIntel() {
+        CpuNeeds guest = CpuNeeds.of(PORTABLE, CpuIdentity.SOFTWARE.withTraits(Set.of()), false);
+        assertThat(guest.lack("kvm", ALL, HOST)).contains("32-bit program", "--accel software");
+        assertThat(guest.lack("software", ALL, null)).isNull();
     }
 
     /** The models of hosts that differ in vendor, width, flaws and features. */
