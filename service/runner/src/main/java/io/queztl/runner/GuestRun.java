@@ -36,6 +36,7 @@ import io.queztl.runner.control.Snapshotter;
 import io.queztl.runner.control.TerminalControl;
 import io.queztl.runner.cpu.DemandWatch;
 import io.queztl.runner.cpu.IdleMemory;
+import io.queztl.runner.cpu.LockupReport;
 import io.queztl.runner.cpu.MemoryGuard;
 import io.queztl.runner.cpu.SelectedAccelerator;
 import io.queztl.runner.cpu.TranslationCache;
@@ -322,6 +323,7 @@ final class GuestRun {
     /** Connects the streams and the control socket. */
     private void attach(@Nullable HealthProbes probes) throws IOException {
         LastData.collect(vm, built.status());
+        built.console().lockups().onMessage(new LockupReport(vm, this::report)::report);
         if (context.lock() instanceof VmLock lock) {
             built.status().onOutOfMemory(lock::outOfMemory);
             built.status().whenEnded(() -> skipShutdown(lock));

@@ -3,12 +3,15 @@ package io.queztl.runner.console;
 import java.io.IOException;
 import java.io.OutputStream;
 
-/** Forwards the output of a guest's console, and records whether there was any. */
+/**
+ * Forwards the output of a guest's console, records whether there was any, and looks for lock-ups.
+ */
 public final class TrackedOutput extends OutputStream {
     /** Room for a few warnings, but not for an oops or a boot log. */
     private static final int WARNING_BYTES = 512;
 
     private final OutputStream target;
+    private final LockupMessages lockups = new LockupMessages();
     private volatile boolean used;
     private int count;
     private boolean withinLine;
@@ -25,6 +28,11 @@ public final class TrackedOutput extends OutputStream {
         return used;
     }
 
+    /** The kernel's reports of lock-ups in this output. */
+    public LockupMessages lockups() {
+        return lockups;
+    }
+
     @Override
     public void write(int b) throws IOException {
         write(new byte[] {(byte) b}, 0, 1);
@@ -34,6 +42,7 @@ public final class TrackedOutput extends OutputStream {
     public void write(byte[] bytes, int start, int length) throws IOException {
         track(bytes, start, length);
         target.write(bytes, start, length);
+        lockups.scan(bytes, start, length);
     }
 
     private synchronized void track(byte[] bytes, int start, int length) {

@@ -1,6 +1,7 @@
 package io.queztl.e2e.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.base.files.Home;
 import io.queztl.e2e.support.OwnFolders;
@@ -9,10 +10,12 @@ import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.ThroughLauncher;
 import io.queztl.e2e.support.TinyKernel;
 import io.queztl.node.LocalNode;
+import io.queztl.store.vm.LogMessages;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -85,6 +88,32 @@ class LogsTest extends OwnFoldersFixture {
                 .containsPattern(TIME + "WARNING queztl: " + ofRunner);
         assertThat(own.done("inspect", "web")).contains("\"warnings\"", ofRunner);
         assertThat(own.done("events", "--no-follow")).contains("warning web  " + ofRunner);
+    }
+
+    @Test
+    void guestThatReportsALockup_isReportedWithTheStateOfItsVcpus() throws Exception {
+        // mov dx, 0x3f8; for each character: mov al, ...; out dx, al; then: jmp $
+        StringBuilder code = new StringBuilder("66baf803");
+        "BUG: soft lockup - CPU#0 stuck\n"
+                .repeat(2)
+                .chars()
+                .forEach(c -> code.append("b0%02xee".formatted(c)));
+        Path kernel =
+                TinyKernel.write(folder.resolve("kernel"), HexFormat.of().parseHex(code + "ebfe"));
+        own.done("run", "-d", "--name=stuck", "--kernel=" + kernel, "-m", "4M", "-c", "2");
+        Path log = VmStore.of(new Home(Map.copyOf(own.builder().environment()))).get("stuck").log();
+
+        await("the last vCPU").until(() -> LogMessages.last(log, 1 << 16).contains("cpu1 APIC"));
+
+        assertThat(LogMessages.last(log, 1 << 16))
+                .as("what a bug report has")
+                .containsOnlyOnce("the guest has locked up: its kernel reports a soft lockup")
+                .containsPattern("cpu0 thread: .*java")
+                .containsPattern("cpu0 ....:00000000001000.* rdx=3f8 ")
+                .containsPattern("cpu0 code: .* <..> ")
+                .containsPattern("cpu1 .*waitForSipi=true")
+                .contains("cpu0 APIC: pending [], in service []");
+        assertThat(own.done("inspect", "stuck")).contains("has locked up");
     }
 
     @Test

@@ -659,6 +659,14 @@ public final class VirtualMachine implements AutoCloseable {
     }
 
     /**
+     * Returns some lines for each vCPU: its thread's stack, its registers, the code at RIP and its
+     * local APIC. The VM pauses briefly; if it does not, the result has only the stacks.
+     */
+    public List<String> describeVcpus() throws InterruptedException {
+        return VcpuReport.of(this, board);
+    }
+
+    /**
      * Copies a disk as it is now, while the guest uses it.
      *
      * @param index as for {@link #resizeDisk}

@@ -106,6 +106,11 @@ public final class VcpuThread {
         return vcpu.index();
     }
 
+    /** Where the thread is at this moment. */
+    public StackTraceElement[] stack() {
+        return thread.getStackTrace();
+    }
+
     /** Lets the vCPU run; returns at once. */
     public void resume() {
         send(new Command.Resume());
