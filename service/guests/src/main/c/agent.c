@@ -14,6 +14,7 @@
  *   agent -r [PATH...]
  *   agent -wTAG
  *   agent -x
+ *   agent --seed TEXT
  *
  *   PROGRAM  is run at once, and its end is the agent's; without one, the agent stays.
  *   -a  sets the extended attributes of what was unpacked in FOLDER from the tar archive that
@@ -33,6 +34,7 @@
  *   -t  PROGRAM has the streams that the agent has, a terminal or not, and no agent
  *   -w  leaves a process that refreshes the open files of a shared folder when the host writes to them
  *   -x  copies a tar archive of files in the working directory from a pipe, and adds their capabilities
+ *   --seed  has the kernel reseed its random numbers, with TEXT among the input
  */
 #include "agent.h"
 
@@ -203,7 +205,18 @@ static void start(uint32_t id, unsigned char *data, size_t bytes)
     if (id == MAIN && count) keep_variables(all);
 }
 
-/* Time has passed, and others may go on from the same snapshot: they must not draw the same numbers. */
+/* Others may resume from the same snapshot, and must not draw the same numbers. */
+static int reseed(const void *seed, size_t bytes)
+{
+    int file = SYS(open, "/dev/urandom", O_WRONLY | O_CLOEXEC, 0);
+    if (file < 0) return 0;
+    SYS(write, file, seed, bytes);
+    int done = SYS(ioctl, file, 0x5207 /* RNDRESEEDCRNG */, 0) >= 0;
+    SYS(close, file);
+    return done;
+}
+
+/* Takes the date and a seed. */
 static void restored(const unsigned char *data, size_t bytes)
 {
     uint64_t nanos;
@@ -211,11 +224,7 @@ static void restored(const unsigned char *data, size_t bytes)
     memcpy(&nanos, data, 8);
     int64_t now[2] = {nanos / 1000000000, nanos % 1000000000};
     if (!set_date()) SYS(clock_settime, 0 /* CLOCK_REALTIME */, now);
-    int file = SYS(open, "/dev/urandom", O_WRONLY | O_CLOEXEC, 0);
-    if (file < 0) return;
-    SYS(write, file, data + 8, bytes - 8);
-    SYS(ioctl, file, 0x5207 /* RNDRESEEDCRNG */, 0);
-    SYS(close, file);
+    reseed(data + 8, bytes - 8);
 }
 
 /* True at the host's farewell. */
@@ -347,6 +356,7 @@ static int begin(int count, char **words)
     if (count == 4 && same(words[1], "--attributes")) return copy_attributes(words[2], words[3], 0);
     if (count == 4 && same(words[1], "--attributes-below")) return copy_attributes(words[2], words[3], 1);
     if (count == 2 && same(words[1], "-c")) return !set_date();
+    if (count == 3 && same(words[1], "--seed")) return !reseed(words[2], length(words[2]));
     if (count > 2 && same(words[1], "-m")) return search_memory(words + 2, count - 2);
     if (count == 2 && same(words[1], "-x")) return !add_capabilities();
     if (count == 2 && same(words[1], "-f")) return freeze_file_systems();
