@@ -597,8 +597,13 @@ final class GuestRun {
                 handedOff.thenRun(streams::commandSent);
             }
             prebooted.start();
-        } else if (agent != null && built.phase() == BuiltVm.Phase.TO_RESTORE) {
-            agent.resume();
+        } else if (built.phase() == BuiltVm.Phase.TO_RESTORE) {
+            if (agent != null) {
+                agent.resume();
+            }
+            if (!stdio.piped()) {
+                init.reseed();
+            }
         }
     }
 

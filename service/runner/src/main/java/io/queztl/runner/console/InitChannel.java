@@ -9,20 +9,23 @@ import io.queztl.linux.Log;
 import io.queztl.linux.Terminal;
 import io.queztl.machine.time.Clock;
 import io.queztl.vmm.builder.VirtualMachine;
+import java.security.SecureRandom;
+import java.util.HexFormat;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Sends requests to Queztl's own init, as lines on the guest's second serial port: to stop, to set
- * the clock after the VM was paused or the host slept, and to resize the serial console. Other
- * guests never report that they listen, and are sent nothing.
+ * the clock after the VM was paused or the host slept, to reseed, and to resize the serial console.
+ * Other guests never report that they listen, and are sent nothing.
  */
 public final class InitChannel {
     private static final long CHECK_MILLIS = 10_000;
     private static final long TOLERANCE_NANOS = 50_000_000;
 
     private static final long WINDOW_MILLIS = 250;
+    private static final int SEED_BYTES = 32;
 
     private final VirtualMachine machine;
     private final StatusPort port;
@@ -67,6 +70,13 @@ public final class InitChannel {
         String request =
                 signal == null ? "stop" : "stop " + SignalName.number(signal).orElseThrow();
         port.whenListening(() -> handedOff.thenRun(() -> send(request)));
+    }
+
+    /** Gives a restored guest random numbers of its own, even if its agent does not run. */
+    public void reseed() {
+        byte[] seed = new byte[SEED_BYTES];
+        new SecureRandom().nextBytes(seed);
+        port.whenListening(() -> send("seed " + HexFormat.of().formatHex(seed)));
     }
 
     /** Has a container that takes memory on demand check what it needs, and may take. */

@@ -127,6 +127,7 @@ public final class ControlService implements ControlServer.Handler {
             }
             case Operation.Snapshot snapshot -> {
                 vm.awaitHandoff();
+                vm.requireReseeding();
                 return snapshots.take(
                         vm.name(), resources.size().cpus(), snapshot.name(), snapshot.full());
             }
@@ -163,6 +164,7 @@ public final class ControlService implements ControlServer.Handler {
             case Operation.Begun _ -> vm.awaitCommand();
             case Operation.Fork fork -> {
                 vm.awaitHandoff();
+                vm.requireReseeding();
                 snapshots.forCopies(vm.name(), resources.size().cpus(), fork.folder());
             }
             case Operation.Input input -> terminal.type(input.text());

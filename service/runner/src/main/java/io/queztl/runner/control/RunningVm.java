@@ -452,6 +452,18 @@ public final class RunningVm {
         repeatsButton = false;
     }
 
+    /** Refuses a snapshot of a Debian whose copies would all draw the same random numbers. */
+    void requireReseeding() throws ControlException {
+        if (guest instanceof Guest.Debian
+                && agent == null
+                && machine.migration().generation().value().length == 0) {
+            throw new ControlException(
+                    ("cannot save VM '%s': without the agent, each copy would draw the same random"
+                                    + " numbers; start it with 'queztl run --agent'.")
+                            .formatted(name()));
+        }
+    }
+
     private Guest origin() {
         return guest instanceof Guest.Saved saved ? saved.origin() : guest;
     }
