@@ -1,6 +1,7 @@
 /* Checks what could differ between native mode and the translator (NativeModeTest).
- * Prints "ok NAME" or "FAILED NAME" for each check. "native-checks count" computes for ever
- * instead, and prints a line for each round whose result is right. */
+ * Prints "ok NAME" or "FAILED NAME" for each check. "native-checks intact" adds one that fails with
+ * -Dqueztl.cpu.copies. "native-checks count" computes for ever instead,
+ * and prints a line for each round whose result is right. */
 #define _GNU_SOURCE
 #include <cpuid.h>
 #include <pthread.h>
@@ -151,10 +152,16 @@ static int data_beside_hot_code_stays_intact(void) {
     return 1;
 }
 
+/* push rbx; mov eax, 0x80000002; cpuid; pop rbx; ret */
+static const uint8_t brand[] = {0x53, 0xb8, 2, 0, 0, 0x80, 0x0f, 0xa2, 0x5b, 0xc3};
+
+static int names_the_guest(uint8_t *code) {
+    int name = ((int (*)(void))code)();
+    return !memcmp(&name, "Quez", 4);
+}
+
 /* Runs a page, appends CPUID to it, and runs that. The kernel writes it, so no store is native. */
 static int append_cpuid(uint8_t *written, uint8_t *called, int protects) {
-    /* push rbx; mov eax, 0x80000002; cpuid; pop rbx; ret */
-    static const uint8_t brand[] = {0x53, 0xb8, 2, 0, 0, 0x80, 0x0f, 0xa2, 0x5b, 0xc3};
     int ends[2];
     if (pipe(ends) || write(ends[1], brand, sizeof brand) < 0) return 0;
     memset(written, 0xc3, PAGE);
@@ -163,8 +170,7 @@ static int append_cpuid(uint8_t *written, uint8_t *called, int protects) {
     if (protects) mprotect(written, PAGE, PROT_READ | PROT_WRITE);
     if (read(ends[0], written + 2048, sizeof brand) < 0) return 0;
     if (protects) mprotect(called, PAGE, PROT_READ | PROT_EXEC);
-    int name = ((int (*)(void))(called + 2048))();
-    return !memcmp(&name, "Quez", 4);
+    return names_the_guest(called + 2048);
 }
 
 static int appended_code_sees_the_guests_cpu(void) {
@@ -175,6 +181,44 @@ static int appended_code_sees_the_guests_cpu(void) {
     uint8_t *called = mmap(NULL, PAGE, PROT_READ | PROT_EXEC, MAP_SHARED, file, 0);
     return append_cpuid(code, code, 0) && append_cpuid(code + PAGE, code + PAGE, 1) &&
            append_cpuid(written, called, 0);
+}
+
+static int rewrite_often(void) {
+    uint8_t *code = pages(1, PROT_READ | PROT_WRITE | PROT_EXEC, MAP_PRIVATE);
+    return rewrite_and_call(code, code, 1);
+}
+
+static int code_of_a_busy_jit_sees_the_guests_cpu(void) {
+    uint8_t *code = pages(1, PROT_READ | PROT_WRITE | PROT_EXEC, MAP_PRIVATE);
+    for (int i = 0; i < ROUNDS; i++) {
+        *(volatile uint8_t *)code = 0xc3;
+        ((void (*)(void))code)();
+    }
+    return appended_code_sees_the_guests_cpu();
+}
+
+/* The second page becomes executable along with the first one, and is then written by its file. */
+static int code_in_a_neighbour_sees_the_guests_cpu(void) {
+    int file = memfd_create("code", 0);
+    if (ftruncate(file, 2 * PAGE) || pwrite(file, "\xc3", 1, 0) < 0 || pwrite(file, "\xc3", 1, PAGE) < 0) return 0;
+    uint8_t *aligned = (uint8_t *)((uintptr_t)pages(4, PROT_NONE, MAP_PRIVATE) + 2 * PAGE & -2 * PAGE);
+    uint8_t *code = mmap(aligned, 2 * PAGE, PROT_READ | PROT_EXEC, MAP_SHARED | MAP_FIXED | MAP_POPULATE, file, 0);
+    ((void (*)(void))code)();
+    return pwrite(file, brand, sizeof brand, PAGE + 2048) > 0 && names_the_guest(code + PAGE + 2048);
+}
+
+/* A hot page has CPUID between ordinary instructions, and the program reads it. */
+static int hot_code_stays_intact(void) {
+    static uint8_t expected[PAGE];
+    memset(expected, 0x90, PAGE);
+    memcpy(expected + 2048, brand, sizeof brand);
+    uint8_t *code = pages(1, PROT_READ | PROT_WRITE, MAP_PRIVATE);
+    memcpy(code, expected, PAGE);
+    mprotect(code, PAGE, PROT_READ | PROT_EXEC);
+    for (int i = 0; i < ROUNDS; i++) {
+        if (!names_the_guest(code + 2048) || memcmp(code, expected, PAGE)) return 0;
+    }
+    return 1;
 }
 
 static void move_to(int cpu) {
@@ -196,11 +240,6 @@ static int visit_other_cpu(int (*function)(void)) {
     }
     wait(&status);
     return !status;
-}
-
-static int rewrite_often(void) {
-    uint8_t *code = pages(1, PROT_READ | PROT_WRITE | PROT_EXEC, MAP_PRIVATE);
-    return rewrite_and_call(code, code, 1);
 }
 
 static void *occupy_other_cpu(void *unused) {
@@ -387,7 +426,7 @@ __attribute__((noipa)) static void check(const char *name, int (*function)(void)
 
 int main(int count, char **arguments) {
     setvbuf(stdout, NULL, _IOLBF, 0);
-    if (count > 1) {
+    if (count > 1 && !strcmp(arguments[1], "count")) {
         enum { WORDS = 1 << 20 };
         uint64_t expected = compute(5000000);
         uint64_t *memory = pages(WORDS * 8 / PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE);
@@ -405,6 +444,9 @@ int main(int count, char **arguments) {
     CHECK(code_rewritten_through_another_address_runs);
     CHECK(data_beside_hot_code_stays_intact);
     CHECK(appended_code_sees_the_guests_cpu);
+    CHECK(code_of_a_busy_jit_sees_the_guests_cpu);
+    CHECK(code_in_a_neighbour_sees_the_guests_cpu);
+    if (count > 1) CHECK(hot_code_stays_intact);
     CHECK(successor_of_a_jit_sees_the_guests_cpu);
     CHECK(other_threads_lose_rights_at_once);
     CHECK(unmapped_pages_are_gone);

@@ -26,12 +26,14 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(1800)
 class NativeModeTest extends OwnFoldersFixture {
     private static final String PROPERTY = "queztl.cpu.native";
-    private static final int CHECKS = 16;
+    private static final int CHECKS = 18;
     private static final int SECCOMP = 317, SIGSTOP = 19;
 
     private OwnFolders cli(String mode, String... prefix) {
         List<String> launcher = new ArrayList<>(List.of(prefix));
-        launcher.addAll(Queztl.LAUNCHER.command(List.of("-D" + PROPERTY + "=" + mode)));
+        // So the patched copies are tested on hosts without protection keys too.
+        String copies = "-Dqueztl.cpu.copies=" + mode.equals("polled");
+        launcher.addAll(Queztl.LAUNCHER.command(List.of("-D" + PROPERTY + "=" + mode, copies)));
         return new OwnFolders(folder, launcher);
     }
 
@@ -79,6 +81,21 @@ class NativeModeTest extends OwnFoldersFixture {
     @Test
     void forcedFromTheFirstStretch_isExactAndConfinesHostilePrograms() throws Exception {
         hostileAndFriendly(47);
+    }
+
+    @Test
+    void withoutReadableCopies_programsReadTheirCodeUnchanged() throws Exception {
+        Queztl.requireNativeMode();
+        String output =
+                cli("always")
+                        .done(
+                                "run",
+                                "--disk",
+                                GuestProgram.compile("native-checks", folder) + ",format=raw,ro",
+                                "--exec",
+                                GuestProgram.install("native-checks")
+                                        + "/tmp/native-checks intact");
+        assertThat(output.lines()).hasSize(CHECKS + 1).allMatch(line -> line.startsWith("ok "));
     }
 
     @LongTest

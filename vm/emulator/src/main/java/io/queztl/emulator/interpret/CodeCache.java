@@ -102,7 +102,8 @@ public final class CodeCache {
     /** How often translated code was invalidated. */
     private final AtomicInteger translated = new AtomicInteger();
 
-    private final AtomicInteger nativeChanges = new AtomicInteger();
+    /** The pages for which a test from {@link #unchanged} has become false. */
+    public final PageChanges nativeChanges = new PageChanges();
 
     /** Makes regions of blocks. */
     final HotBytecode hotBytecode;
@@ -392,7 +393,7 @@ public final class CodeCache {
 
     /**
      * Returns a test of whether a page of RAM has not been written since this call. The first write
-     * ends the stretches of native mode, and counts in {@link #nativeChanges}.
+     * ends the stretches of native mode, and is noted in {@link #nativeChanges}.
      */
     public BooleanSupplier unchanged(Cpu c, long physical) {
         CodePage page = page(c, physical);
@@ -405,15 +406,22 @@ public final class CodeCache {
         return () -> !page.dropped && page.generation == generation;
     }
 
-    /** Changes whenever a test from {@link #unchanged} has become false. */
-    public int nativeChanges() {
-        return nativeChanges.get();
+    /** Prepares {@link #unchanged} for several pages, which then stops the vCPUs only once. */
+    public void watch(Cpu c, long[] physical, int count) {
+        shared.exclusive.begin(c);
+        try {
+            for (int n = 0; n < count; n++) {
+                watch(c, physical[n]);
+            }
+        } finally {
+            shared.exclusive.end(c);
+        }
     }
 
     private void stopNativeUse(CodePage page) {
         if (page.runsNatively) {
             page.runsNatively = false;
-            nativeChanges.incrementAndGet();
+            nativeChanges.add(page.physical);
             shared.exclusive.forEach(c -> c.attend(Cpu.ATTENTION_CODE));
         }
     }

@@ -106,6 +106,11 @@ public final class HostCode {
         return ifPossible(false) == null ? "this host does not allow executable memory" : null;
     }
 
+    /** Whether the host has protection keys, by which Linux forbids reads of PROT_EXEC pages. */
+    public static boolean hasExecuteOnlyPages() {
+        return HOST.contains(Feature.PKU);
+    }
+
     /** Finds out what the host can do, which takes a while the first time. */
     public static void prepare() {
         ifPossible(false);

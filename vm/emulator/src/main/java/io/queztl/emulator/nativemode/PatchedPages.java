@@ -1,6 +1,7 @@
 package io.queztl.emulator.nativemode;
 
 import io.queztl.emulator.cpu.Cpu;
+import io.queztl.emulator.machinecode.HostCode;
 import io.queztl.emulator.mmu.Mmu;
 import java.lang.foreign.ValueLayout;
 import java.util.Arrays;
@@ -13,9 +14,16 @@ import org.jspecify.annotations.Nullable;
  * The copies that stand in for hot pages with {@link SensitiveInstructions} in one sandboxed
  * process. They have INT3 in place of those instructions, so the rest of such a page runs natively.
  * The page with {@link ClockCalls} gets a copy too.
+ *
+ * <p>On a host without protection keys, a program can read a copy.
  */
 final class PatchedPages {
     private static final byte INT3 = (byte) 0xCC;
+
+    /** The property can forbid them on such a host. */
+    static final boolean ENABLED =
+            !"false".equals(System.getProperty("queztl.cpu.copies"))
+                    || HostCode.hasExecuteOnlyPages();
 
     private record Copy(long address, BitSet traps, BooleanSupplier isCurrent) {}
 
@@ -47,6 +55,9 @@ final class PatchedPages {
 
     /** Orders a copy of a page to be mapped; false if the page cannot be patched. */
     boolean add(long address, long physical) {
+        if (!ENABLED) {
+            return false;
+        }
         BooleanSupplier isCurrent = c.shared.codeCache.unchanged(c, physical);
         long ramOffset = c.shared.memory.secondStage().ramPage(physical);
         byte[] original = read(physical);
@@ -69,8 +80,12 @@ final class PatchedPages {
         return true;
     }
 
-    /** Returns the bytes of a guest-physical page. */
-    byte[] read(long physical) {
+    /** Whether a copy of a page would have one of the {@link ClockCalls} at an offset. */
+    boolean hasClockCall(long physical, int offset) {
+        return ENABLED && ClockCalls.isAt(read(physical), offset);
+    }
+
+    private byte[] read(long physical) {
         long ramOffset = c.shared.memory.secondStage().ramPage(physical);
         return c.shared
                 .memory

@@ -17,6 +17,9 @@ final class SensitiveInstructions {
     private static final int PAGE = StubLayout.PAGE;
     private static final int ESCAPE = 0x0F;
 
+    /** The bytes behind {@link #ESCAPE}, the first one lowest. */
+    private static final int CPUID = 0xA2, XGETBV = 0xD001;
+
     /**
      * Decoding that starts at any byte is in step with the real instructions after a few of them.
      * These are the distances before a match from which it is tried.
@@ -60,6 +63,36 @@ final class SensitiveInstructions {
             }
         }
         return beginsIn(page, last, PAGE - 2) || crossesBorder(linear, page);
+    }
+
+    /**
+     * Whether a program that calls an address is done with those of its page. That is known of
+     * glibc's loader, which identifies the CPU once, before the program begins, and has that code
+     * in the page of {@code __tls_get_addr}. The JVM calls that function all the time.
+     */
+    boolean areDoneAt(long linear, long ramOffset) {
+        long page = host + ramOffset;
+        if (!isThreadLocalLookup(page, (int) linear & PAGE - 1)) {
+            return false;
+        }
+        for (int at = 0; at < PAGE - 2; at++) {
+            int opcode = HOST.getShort(page + at + 1) & 0xffff;
+            if (beginsIn(page, at, at + 1) && (opcode & 0xff) != CPUID && opcode != XGETBV) {
+                return false;
+            }
+        }
+        return !crossesBorder(linear & -PAGE, page);
+    }
+
+    /** {@code [endbr64;] mov rdx, fs:[8]; mov rax, [rip + ...]; cmp [rdx], rax; jne} */
+    private static boolean isThreadLocalLookup(long page, int offset) {
+        if (offset > PAGE - 24) {
+            return false;
+        }
+        long code = page + offset + (HOST.getInt(page + offset) == 0xfa1e_0ff3 ? 4 : 0);
+        return HOST.getLong(code) == 0x0000_0825_148b_4864L
+                && HOST.getInt(code + 8) == 0x058b_4800
+                && HOST.getInt(code + 16) == 0x7502_3948;
     }
 
     private boolean crossesBorder(long linear, long page) {
@@ -133,7 +166,7 @@ final class SensitiveInstructions {
         int digit = modrm >> 3 & 7;
         boolean memory = modrm < 0xC0;
         return switch (bytes >> 8 & 0xff) {
-            case 0xA2 -> true;
+            case CPUID -> true;
             case 0x31 -> rdtsc;
             case 0x01 -> modrm == 0xD0 || modrm == 0xEE || modrm == 0xEF || rdtsc && modrm == 0xF9;
             case 0xAE -> memory && digit >= 4 && digit <= 6;

@@ -44,7 +44,6 @@ final class ShadowSpace implements SearchedPages.Mappings {
     private static final int MAX_TABLES = 8192;
 
     private static final int CHAINS = 256;
-    private static final int FILTER_BITS = 1 << 18;
     private static final int HOST_RIGHTS = HostAbi.READ | HostAbi.WRITE | HostAbi.EXECUTE;
 
     final SandboxProcess process;
@@ -52,6 +51,7 @@ final class ShadowSpace implements SearchedPages.Mappings {
     /** Null unless the VM has several nodes. */
     final @Nullable HeldPages held;
 
+    private final Cpu c;
     private final GuestTables guest;
     private final SecondStage stage;
     private final SensitiveInstructions sensitive;
@@ -61,9 +61,10 @@ final class ShadowSpace implements SearchedPages.Mappings {
     private final @Nullable ShadowTable[] chains = new ShadowTable[CHAINS];
     private final List<ShadowTable> tables = new ArrayList<>();
     private final List<ShadowTable> flushed = new ArrayList<>();
+    private final WritablePages writable = new WritablePages();
 
-    /** Has the bit of each guest-physical page that is writable here, and maybe others. */
-    private final long[] writable = new long[FILTER_BITS / Long.SIZE];
+    /** For {@link #watchTogether}. */
+    private final long[] unwatched = new long[GuestTables.ENTRIES];
 
     /** The address of the guest's top-level page table. */
     long root = UNUSED;
@@ -77,13 +78,14 @@ final class ShadowSpace implements SearchedPages.Mappings {
     /** The guest has flushed all of it. */
     boolean stale;
 
-    /** A page that may be writable here has got translated code. */
-    private boolean hasNewCode;
-
     /** A page of 1 GiB was mapped, whose flush concerns more than one table. */
     private boolean hasHugePage;
 
+    /** The page that runs because of {@link SensitiveInstructions#areDoneAt}, or 0. */
+    private long loaderAddress, loaderPhysical;
+
     ShadowSpace(Cpu c, SandboxProcess process, GuestTables guest, SensitiveInstructions sensitive) {
+        this.c = c;
         this.process = process;
         this.guest = guest;
         this.sensitive = sensitive;
@@ -96,7 +98,7 @@ final class ShadowSpace implements SearchedPages.Mappings {
     /** Unmaps everything, for another address space. */
     void clear() {
         Arrays.fill(chains, null);
-        Arrays.fill(writable, 0);
+        writable.clear();
         tables.clear();
         flushed.clear();
         patched.clear();
@@ -104,7 +106,6 @@ final class ShadowSpace implements SearchedPages.Mappings {
             held.clear();
         }
         stale = false;
-        hasNewCode = false;
         hasHugePage = false;
         searched.clear();
         process.unmapAll();
@@ -126,12 +127,7 @@ final class ShadowSpace implements SearchedPages.Mappings {
 
     /** Writes to a guest-physical page must go through the interpreter from now on. */
     void flushWrites(long physical) {
-        int bit = filterBit(physical);
-        hasNewCode |= (writable[bit / Long.SIZE] >>> bit & 1) != 0;
-    }
-
-    private static int filterBit(long physical) {
-        return (int) (physical >>> 12) & FILTER_BITS - 1;
+        writable.becameCode(physical);
     }
 
     /**
@@ -151,7 +147,7 @@ final class ShadowSpace implements SearchedPages.Mappings {
         }
         if (stale) {
             process.eraseFrames();
-            searched.forgetUnmapped();
+            closeLoaderPage(); // A new program may have the same root, and the same page.
         }
         flushed.clear();
         stale = false;
@@ -162,7 +158,7 @@ final class ShadowSpace implements SearchedPages.Mappings {
             takeAgain(held.drainLost());
         }
         searched.withdrawWritten();
-        if (hasNewCode) {
+        if (writable.hasNewCode()) {
             protectCode();
         }
         return !hadPages || !tables.isEmpty();
@@ -170,7 +166,7 @@ final class ShadowSpace implements SearchedPages.Mappings {
 
     /** Whether it must be synchronized again, because the vCPU has waited since. */
     boolean isOutdated() {
-        return hasNewCode || held != null && held.hasLost();
+        return writable.hasNewCode() || searched.hasChanges() || held != null && held.hasLost();
     }
 
     private void takeAgain(LongPredicate lost) {
@@ -214,27 +210,32 @@ final class ShadowSpace implements SearchedPages.Mappings {
     }
 
     private void protectCode() {
-        hasNewCode = false;
-        Arrays.fill(writable, 0);
-        for (ShadowTable t : tables) {
-            for (int index = 0; index < GuestTables.ENTRIES; index++) {
-                if ((t.rights[index] & HostAbi.WRITE) == 0) {
-                    continue;
-                }
-                long physical = t.pages[index] & GuestTables.ADDRESS;
-                if (stage.writeIsSlow(physical)) {
-                    t.rights[index] &= ~HostAbi.WRITE;
-                    process.protect(t.address(index), t.rights[index] & HOST_RIGHTS);
-                } else {
-                    noteWritable(physical);
+        if (writable.needsSearch) {
+            writable.clear();
+            for (ShadowTable t : tables) {
+                for (int index = 0; index < GuestTables.ENTRIES; index++) {
+                    protectIfCode(t, index);
                 }
             }
         }
+        for (long address : writable.newCode) {
+            if (find(address) instanceof ShadowTable t) {
+                protectIfCode(t, ShadowTable.index(address));
+            }
+        }
+        writable.newCode.clear();
     }
 
-    private void noteWritable(long physical) {
-        int bit = filterBit(physical);
-        writable[bit / Long.SIZE] |= 1L << bit;
+    private void protectIfCode(ShadowTable t, int index) {
+        if ((t.rights[index] & HostAbi.WRITE) == 0) {
+            return;
+        }
+        if (stage.writeIsSlow(t.pages[index] & GuestTables.ADDRESS)) {
+            t.rights[index] &= ~HostAbi.WRITE;
+            process.protect(t.address(index), t.rights[index] & HOST_RIGHTS);
+        } else {
+            writable.add(t.address(index), t.pages[index]);
+        }
     }
 
     // ---- faults
@@ -260,7 +261,7 @@ final class ShadowSpace implements SearchedPages.Mappings {
         ShadowTable t = obtain(linear);
         if (t.pages[wanted] == page && access != HostAbi.WRITE) {
             if ((t.rights[wanted] & SENSITIVE) != 0 && access == HostAbi.EXECUTE) {
-                return visit(t, wanted);
+                return visit(t, linear);
             }
             if ((t.rights[wanted] & PATCHED) != 0) {
                 return t.rights[wanted];
@@ -270,6 +271,7 @@ final class ShadowSpace implements SearchedPages.Mappings {
         hasHugePage |= guest.isHuge();
         int length = t.large == 0 ? AROUND : GuestTables.ENTRIES;
         int first = wanted & -length;
+        watchTogether(t, first, length);
         for (int index = first; index < first + length; index++) {
             long now = index == wanted ? page : guest.page(index);
             if (index == wanted) {
@@ -284,12 +286,49 @@ final class ShadowSpace implements SearchedPages.Mappings {
         return t.rights[wanted];
     }
 
-    private int visit(ShadowTable t, int index) {
-        if (++t.visits[index] == VISITS
-                && patched.add(t.address(index), t.pages[index] & GuestTables.ADDRESS)) {
-            t.rights[index] = HostAbi.EXECUTE | PATCHED;
+    /** Marks the pages of a block that are about to be searched as code, in one go. */
+    private void watchTogether(ShadowTable t, int first, int length) {
+        int count = 0;
+        for (int index = first; index < first + length; index++) {
+            long page = guest.page(index);
+            long physical = page & GuestTables.ADDRESS;
+            if (page != 0
+                    && page != t.pages[index]
+                    && (page & (GuestTables.NO_EXECUTE | GuestTables.DIRTY)) == 0
+                    && stage.ramPage(physical) >= 0
+                    && (stage.state(physical) & SecondStage.CODE) == 0) {
+                unwatched[count++] = physical;
+            }
+        }
+        if (count > 1) {
+            c.shared.codeCache.watch(c, unwatched, count);
+        }
+    }
+
+    private int visit(ShadowTable t, long linear) {
+        int index = ShadowTable.index(linear);
+        long address = t.address(index);
+        long physical = t.pages[index] & GuestTables.ADDRESS;
+        if (PatchedPages.ENABLED) {
+            if (++t.visits[index] == VISITS && patched.add(address, physical)) {
+                t.rights[index] = HostAbi.EXECUTE | PATCHED;
+            }
+        } else if (sensitive.areDoneAt(linear, stage.ramPage(physical))) {
+            closeLoaderPage();
+            searched.watch(address, physical);
+            loaderAddress = address;
+            loaderPhysical = physical;
+            t.rights[index] = HostAbi.READ | HostAbi.EXECUTE;
+            process.protect(address, t.rights[index]);
         }
         return t.rights[index];
+    }
+
+    private void closeLoaderPage() {
+        if (loaderAddress != 0) {
+            withdraw(loaderAddress, loaderPhysical);
+            loaderAddress = 0;
+        }
     }
 
     /** Patches the page of an RDTSCP if that begins one of the {@link ClockCalls}. */
@@ -300,7 +339,7 @@ final class ShadowSpace implements SearchedPages.Mappings {
             return;
         }
         long physical = t.pages[index] & GuestTables.ADDRESS;
-        if (ClockCalls.isAt(patched.read(physical), (int) (linear - t.address(index)))
+        if (patched.hasClockCall(physical, (int) (linear - t.address(index)))
                 && patched.add(t.address(index), physical)) {
             t.rights[index] = HostAbi.EXECUTE | PATCHED;
         }
@@ -356,35 +395,29 @@ final class ShadowSpace implements SearchedPages.Mappings {
                         && !stage.writeIsSlow(page & GuestTables.ADDRESS)
                         && (held == null || held.take(ramOffset, true, address));
         if (writes) {
-            noteWritable(page & GuestTables.ADDRESS); // before the search below can wait
+            writable.add(address, page);
         }
         int rights = writes ? HostAbi.READ | HostAbi.WRITE : HostAbi.READ;
         if ((page & GuestTables.NO_EXECUTE) != 0) {
             return rights;
         }
-        if (searched.isOpen()) {
-            long physical = page & GuestTables.ADDRESS;
-            if (access == HostAbi.EXECUTE || (stage.state(physical) & SecondStage.CODE) != 0) {
-                searched.watch(address, physical);
-                rights = HostAbi.READ;
-            } else if ((page & GuestTables.DIRTY) != 0) {
-                return rights; // generated code, which is watched once it runs
-            }
+        long physical = page & GuestTables.ADDRESS;
+        if (access != HostAbi.EXECUTE
+                && (page & GuestTables.DIRTY) != 0
+                && (stage.state(physical) & SecondStage.CODE) == 0) {
+            return rights; // data, or generated code, which is searched once it runs
         }
-        return rights | (sensitive.areIn(address, ramOffset) ? SENSITIVE : HostAbi.EXECUTE);
+        searched.watch(address, physical);
+        return HostAbi.READ | (sensitive.areIn(address, ramOffset) ? SENSITIVE : HostAbi.EXECUTE);
     }
 
     @Override
-    public boolean has(long address, long physical) {
-        ShadowTable t = find(address);
-        return t != null && (t.pages[ShadowTable.index(address)] & GuestTables.ADDRESS) == physical;
-    }
-
-    @Override
-    public void withdraw(long address) {
+    public void withdraw(long address, long physical) {
         ShadowTable t = find(address);
         int index = ShadowTable.index(address);
-        if (t != null && (t.rights[index] & (HostAbi.EXECUTE | PATCHED)) == HostAbi.EXECUTE) {
+        if (t != null
+                && (t.pages[index] & GuestTables.ADDRESS) == physical
+                && (t.rights[index] & (HostAbi.EXECUTE | PATCHED)) == HostAbi.EXECUTE) {
             t.rights[index] &= ~HostAbi.EXECUTE;
             process.protect(address, t.rights[index] & HOST_RIGHTS);
         }
