@@ -84,7 +84,7 @@ class NativeModeTest extends OwnFoldersFixture {
     }
 
     @Test
-    void withoutReadableCopies_programsReadTheirCodeUnchanged() throws Exception {
+    void withDefaultSettings_programsReadTheirCodeUnchanged() throws Exception {
         Queztl.requireNativeMode();
         String output =
                 cli("always")

@@ -15,15 +15,14 @@ import org.jspecify.annotations.Nullable;
  * process. They have INT3 in place of those instructions, so the rest of such a page runs natively.
  * The page with {@link ClockCalls} gets a copy too.
  *
- * <p>On a host without protection keys, a program can read a copy.
+ * <p>A program must not read a copy, so there are none on a host without protection keys.
  */
 final class PatchedPages {
     private static final byte INT3 = (byte) 0xCC;
 
-    /** The property can forbid them on such a host. */
+    /** The property allows them on any host, where a program can then read them. */
     static final boolean ENABLED =
-            !"false".equals(System.getProperty("queztl.cpu.copies"))
-                    || HostCode.hasExecuteOnlyPages();
+            Boolean.getBoolean("queztl.cpu.copies") || HostCode.hasExecuteOnlyPages();
 
     private record Copy(long address, BitSet traps, BooleanSupplier isCurrent) {}
 
