@@ -36,6 +36,7 @@ import io.queztl.runner.control.Snapshotter;
 import io.queztl.runner.control.TerminalControl;
 import io.queztl.runner.cpu.DemandWatch;
 import io.queztl.runner.cpu.IdleMemory;
+import io.queztl.runner.cpu.LockupReport;
 import io.queztl.runner.cpu.MemoryGuard;
 import io.queztl.runner.cpu.SelectedAccelerator;
 import io.queztl.runner.cpu.TranslationCache;
@@ -331,6 +332,7 @@ final class GuestRun {
     /** Connects the streams and the control socket. */
     private void attach(@Nullable HealthProbes probes) throws IOException {
         LastData.collect(vm, built.status());
+        built.console().lockups().onMessage(new LockupReport(vm, this::report)::report);
         if (context.lock() instanceof VmLock lock) {
             built.status().onOutOfMemory(lock::outOfMemory);
             built.status().whenEnded(() -> skipShutdown(lock));
@@ -610,8 +612,13 @@ final class GuestRun {
                 handedOff.thenRun(streams::commandSent);
             }
             prebooted.start();
-        } else if (agent != null && built.phase() == BuiltVm.Phase.TO_RESTORE) {
-            agent.resume();
+        } else if (built.phase() == BuiltVm.Phase.TO_RESTORE) {
+            if (agent != null) {
+                agent.resume();
+            }
+            if (!stdio.piped()) {
+                init.reseed();
+            }
         }
     }
 
