@@ -3,6 +3,7 @@ package io.queztl.docker.archive;
 import io.queztl.api.resource.VolumeInfo;
 import io.queztl.api.resource.VolumeService;
 import io.queztl.base.CommandException;
+import io.queztl.devices.share.LinkOwners;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.MountPoint;
 import io.queztl.docker.http.DockerException;
@@ -226,6 +227,9 @@ final class MountedFiles {
                 try (SecureDirectoryStream<Path> inner =
                         folder.newDirectoryStream(file.getFileName(), LinkOption.NOFOLLOW_LINKS)) {
                     for (Path each : inner) {
+                        if (each.endsWith(LinkOwners.FOLDER)) {
+                            continue;
+                        }
                         copy(
                                 view,
                                 inner,
