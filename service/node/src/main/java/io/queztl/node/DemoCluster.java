@@ -110,45 +110,61 @@ public final class DemoCluster {
     }
 
     private void join(List<Home> homes, Consumer<String> progress) throws InterruptedException {
-        MemberFile first = MemberFile.read(homes.getFirst());
-        String host = first == null ? freeHost() : first.address().host();
-        String subnet = host.substring(0, host.lastIndexOf('.') + 1);
         ClusterService founder = new LocalNode(homes.getFirst()).cluster();
-        for (int i = 1; i <= homes.size(); i++) {
+        String host =
+                MemberFile.read(homes.getFirst()) instanceof MemberFile first
+                        ? first.address().host()
+                        : found(founder, progress);
+        String subnet = host.substring(0, host.lastIndexOf('.') + 1);
+        for (int i = 2; i <= homes.size(); i++) {
             Home home = homes.get(i - 1);
             if (MemberFile.exists(home)) {
                 continue;
             }
             NodeAddress address = new NodeAddress(subnet + i, NodeAddress.DEFAULT_PORT);
-            if (i == 1) {
-                founder.init(name(i), address);
-            } else {
-                new LocalNode(home)
-                        .cluster()
-                        .join(founder.token(TOKEN_VALIDITY), name(i), address, _ -> {});
-            }
+            new LocalNode(home)
+                    .cluster()
+                    .join(founder.token(TOKEN_VALIDITY), name(i), address, _ -> {});
             progress.accept("%s is ready at %s".formatted(name(i), address));
         }
     }
 
-    /** Returns the first address of a loopback subnet that no other user's demo has. */
-    private String freeHost() {
+    /** Founds the cluster in a loopback subnet that no other demo has, and returns the address. */
+    private String found(ClusterService founder, Consumer<String> progress)
+            throws InterruptedException {
         for (int i = 0; i < SUBNETS; i++) {
             String host =
                     "127.0.%d.1"
                             .formatted(
                                     FIRST_SUBNET + Math.floorMod(folder.hashCode() + i, SUBNETS));
-            try (ServerSocket probe = new ServerSocket()) {
-                probe.bind(new InetSocketAddress(host, NodeAddress.DEFAULT_PORT));
-                return host;
-            } catch (IOException e) {
-                Log.debug(DemoCluster.class, "a probe of " + host, e);
+            NodeAddress address = new NodeAddress(host, NodeAddress.DEFAULT_PORT);
+            try {
+                if (isFree(host)) {
+                    founder.init(name(1), address);
+                    progress.accept("%s is ready at %s".formatted(name(1), address));
+                    return host;
+                }
+            } catch (CommandException e) {
+                if (isFree(host) || MemberFile.exists(DemoNode.home(user, name(1)))) {
+                    throw e;
+                }
+                Log.debug(DemoCluster.class, "a subnet that another demo has just taken", e);
             }
         }
         throw new CommandException(
                 ErrorCode.HOST_FAILURE,
                 "cannot listen on port %d of any loopback address; end the program that listens on it for all addresses."
                         .formatted(NodeAddress.DEFAULT_PORT));
+    }
+
+    private static boolean isFree(String host) {
+        try (ServerSocket probe = new ServerSocket()) {
+            probe.bind(new InetSocketAddress(host, NodeAddress.DEFAULT_PORT));
+            return true;
+        } catch (IOException e) {
+            Log.debug(DemoCluster.class, "a probe of " + host, e);
+            return false;
+        }
     }
 
     /**
