@@ -15,13 +15,14 @@ import org.jspecify.annotations.Nullable;
  * process. They have INT3 in place of those instructions, so the rest of such a page runs natively.
  * The page with {@link ClockCalls} gets a copy too.
  *
- * <p>A program must not read a copy, so there are none on a host without protection keys.
+ * <p>A program must not read a copy. So a host without protection keys has copies only of code that
+ * is known not to be read: the vDSO's clock, and {@link HotSpotCode}.
  */
 final class PatchedPages {
     private static final byte INT3 = (byte) 0xCC;
 
-    /** The property allows them on any host, where a program can then read them. */
-    static final boolean ENABLED =
+    /** Whether any program gets copies; with the property, it can then read them. */
+    static final boolean FOR_ALL =
             Boolean.getBoolean("queztl.cpu.copies") || HostCode.hasExecuteOnlyPages();
 
     private record Copy(long address, BitSet traps, BooleanSupplier isCurrent) {}
@@ -38,6 +39,8 @@ final class PatchedPages {
     /** How many copies were made; the oldest is replaced. */
     private int made;
 
+    private boolean isHotSpot;
+
     PatchedPages(
             Cpu c, SandboxProcess process, SensitiveInstructions sensitive, LongConsumer unmap) {
         this.c = c;
@@ -49,20 +52,18 @@ final class PatchedPages {
     void clear() {
         Arrays.fill(copies, null);
         made = 0;
+        isHotSpot = false;
         process.clock.clear();
     }
 
     /** Orders a copy of a page to be mapped; false if the page cannot be patched. */
     boolean add(long address, long physical) {
-        if (!ENABLED) {
-            return false;
-        }
         BooleanSupplier isCurrent = c.shared.codeCache.unchanged(c, physical);
         long ramOffset = c.shared.memory.secondStage().ramPage(physical);
         byte[] original = read(physical);
         byte[] content = original.clone();
         BitSet traps = sensitive.traps(address, ramOffset, content);
-        if (traps == null) {
+        if (traps == null || !(FOR_ALL || isUnread(original, ramOffset))) {
             return false;
         }
         for (int at = traps.nextSetBit(0); at >= 0; at = traps.nextSetBit(at + 1)) {
@@ -79,9 +80,18 @@ final class PatchedPages {
         return true;
     }
 
+    private boolean isUnread(byte[] page, long ramOffset) {
+        if (HotSpotCode.detectsCpu(page)) {
+            isHotSpot = true;
+            return true;
+        }
+        return ClockCalls.areIn(page)
+                || (isHotSpot && HotSpotCode.areFences(page, sensitive.offsets(ramOffset)));
+    }
+
     /** Whether a copy of a page would have one of the {@link ClockCalls} at an offset. */
     boolean hasClockCall(long physical, int offset) {
-        return ENABLED && ClockCalls.isAt(read(physical), offset);
+        return ClockCalls.isAt(read(physical), offset);
     }
 
     private byte[] read(long physical) {

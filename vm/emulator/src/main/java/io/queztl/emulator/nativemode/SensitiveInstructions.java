@@ -5,6 +5,7 @@ import io.queztl.emulator.decode.Decoder;
 import io.queztl.emulator.decode.Insn;
 import io.queztl.emulator.mmu.RawMemory;
 import java.util.BitSet;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -63,6 +64,11 @@ final class SensitiveInstructions {
             }
         }
         return beginsIn(page, last, PAGE - 2) || crossesBorder(linear, page);
+    }
+
+    /** Returns the offsets of their opcodes within a page. */
+    IntStream offsets(long ramOffset) {
+        return IntStream.range(0, PAGE - 2).filter(at -> beginsIn(host + ramOffset, at, at + 1));
     }
 
     /**

@@ -309,11 +309,9 @@ final class ShadowSpace implements SearchedPages.Mappings {
         int index = ShadowTable.index(linear);
         long address = t.address(index);
         long physical = t.pages[index] & GuestTables.ADDRESS;
-        if (PatchedPages.ENABLED) {
-            if (++t.visits[index] == VISITS && patched.add(address, physical)) {
-                t.rights[index] = HostAbi.EXECUTE | PATCHED;
-            }
-        } else if (sensitive.areDoneAt(linear, stage.ramPage(physical))) {
+        if (++t.visits[index] == VISITS && patched.add(address, physical)) {
+            t.rights[index] = HostAbi.EXECUTE | PATCHED;
+        } else if (!PatchedPages.FOR_ALL && sensitive.areDoneAt(linear, stage.ramPage(physical))) {
             closeLoaderPage();
             searched.watch(address, physical);
             loaderAddress = address;
