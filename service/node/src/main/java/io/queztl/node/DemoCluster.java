@@ -13,6 +13,7 @@ import io.queztl.base.process.ProcessText;
 import io.queztl.linux.Log;
 import io.queztl.store.cluster.MemberFile;
 import java.io.IOException;
+import java.net.DatagramSocket;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
@@ -138,33 +139,23 @@ public final class DemoCluster {
                             .formatted(
                                     FIRST_SUBNET + Math.floorMod(folder.hashCode() + i, SUBNETS));
             NodeAddress address = new NodeAddress(host, NodeAddress.DEFAULT_PORT);
-            try {
-                if (isFree(host)) {
-                    founder.init(name(1), address);
-                    progress.accept("%s is ready at %s".formatted(name(1), address));
-                    return host;
+            InetSocketAddress socket = new InetSocketAddress(host, NodeAddress.DEFAULT_PORT);
+            // The UDP port keeps other demos away until the node listens on the TCP port.
+            try (DatagramSocket _ = new DatagramSocket(socket)) {
+                try (ServerSocket probe = new ServerSocket()) {
+                    probe.bind(socket);
                 }
-            } catch (CommandException e) {
-                if (isFree(host) || MemberFile.exists(DemoNode.home(user, name(1)))) {
-                    throw e;
-                }
-                Log.debug(DemoCluster.class, "a subnet that another demo has just taken", e);
+                founder.init(name(1), address);
+                progress.accept("%s is ready at %s".formatted(name(1), address));
+                return host;
+            } catch (IOException e) {
+                Log.debug(DemoCluster.class, "a probe of " + host, e);
             }
         }
         throw new CommandException(
                 ErrorCode.HOST_FAILURE,
                 "cannot listen on port %d of any loopback address; end the program that listens on it for all addresses."
                         .formatted(NodeAddress.DEFAULT_PORT));
-    }
-
-    private static boolean isFree(String host) {
-        try (ServerSocket probe = new ServerSocket()) {
-            probe.bind(new InetSocketAddress(host, NodeAddress.DEFAULT_PORT));
-            return true;
-        } catch (IOException e) {
-            Log.debug(DemoCluster.class, "a probe of " + host, e);
-            return false;
-        }
     }
 
     /**
