@@ -58,6 +58,7 @@ public final class OwnCache implements BeforeAllCallback, AfterAllCallback {
         Tool.run(setUp);
         CacheFolder users = cacheIn(usersHome);
         if (!Files.exists(OWN.folder("").resolve("suites"))) {
+            Files.deleteIfExists(OWN.root().resolve("suites")); // the user's cache was deleted
             Files.createSymbolicLink(OWN.root().resolve("suites"), users.folder("suites"));
         }
     }
