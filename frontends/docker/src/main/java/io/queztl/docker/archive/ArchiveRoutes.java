@@ -50,14 +50,14 @@ public final class ArchiveRoutes {
 
     /**
      * The agent adds the files' capabilities, unless it is of a version that does not name them.
+     * The image's shell may lack {@code pipefail}.
      */
     private static final String PACK =
             """
             cd %s || exit
             set -- tar -c -f - -- %s
             grep -qs security.capability /dev/.queztl/agent || exec "$@"
-            set -o pipefail
-            "$@" | /dev/.queztl/agent -x
+            { "$@" || kill $$; } | /dev/.queztl/agent -x
             """;
 
     /** The agent cannot read the headers from a pipe. */
@@ -241,19 +241,20 @@ public final class ArchiveRoutes {
             }
             return;
         }
-        try (OutputStream out = exchange.stream("application/x-tar", PATH_STAT + stat)) {
-            int status =
-                    containers.runScript(
-                            container,
-                            PACK.formatted(
-                                    ShellText.quoted(slash <= 0 ? "/" : bare.substring(0, slash)),
-                                    ShellText.quoted(name.isEmpty() ? "." : name)),
-                            null,
-                            out);
-            if (status != 0) {
-                throw new IOException("the guest's tar failed");
-            }
+        // Closed only after a success: the client must not take a part for the whole.
+        OutputStream out = exchange.stream("application/x-tar", PATH_STAT + stat);
+        int status =
+                containers.runScript(
+                        container,
+                        PACK.formatted(
+                                ShellText.quoted(slash <= 0 ? "/" : bare.substring(0, slash)),
+                                ShellText.quoted(name.isEmpty() ? "." : name)),
+                        null,
+                        out);
+        if (status != 0) {
+            throw new IOException("the guest's tar failed");
         }
+        out.close();
     }
 
     /** Sends all files of a container. */
