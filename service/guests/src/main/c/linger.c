@@ -44,7 +44,7 @@ static int count_unsent(const char *line, int family)
     return 1;
 }
 
-/* The host takes all when it is told. Another VM takes it as its program reads. */
+/* The host accepts all data after the "sending" report. Another VM takes it as its program reads. */
 void await_connections(void)
 {
     long start = millis(), progress = start, least = INT64_MAX;

@@ -155,6 +155,9 @@ final class LocalVolumes implements VolumeService {
                     held.computeIfAbsent(name, _ -> tryHold(volume));
                 }
             }
+            if (UnreadableVms.exist(vms, home, "volume")) {
+                return;
+            }
             Set<String> used = users.ofAll().keySet();
             held.forEach((name, volume) -> {
                 try (volume) {

@@ -38,15 +38,14 @@ class LocalNetworksTest {
         return new Membership(network, List.of("www"), null);
     }
 
+    private Home own() {
+        return new Home(
+                Map.of("XDG_DATA_HOME", home.toString(), "XDG_RUNTIME_DIR", home.toString()));
+    }
+
     @Test
     void macAddressOrSysctl_givesAStoppedContainerAnInterface() throws IOException {
-        Home own =
-                new Home(
-                        Map.of(
-                                "XDG_DATA_HOME",
-                                home.toString(),
-                                "XDG_RUNTIME_DIR",
-                                home.toString()));
+        Home own = own();
         String spec = "{\"version\":1,\"guest\":{\"kind\":\"image\",\"image\":\"alpine\"}}";
         StoredVm vm = VmStore.of(own).create(VmMetadata.now(Restart.NO), spec);
         NetworkService networks = new LocalNode(own).networks();
@@ -66,13 +65,7 @@ class LocalNetworksTest {
 
     @Test
     void vmsThatCannotBeRead_leaveNoNetworkOrVolumeUnused() throws IOException {
-        Home own =
-                new Home(
-                        Map.of(
-                                "XDG_DATA_HOME",
-                                home.toString(),
-                                "XDG_RUNTIME_DIR",
-                                home.toString()));
+        Home own = own();
         LocalNode node = new LocalNode(own);
         StoredVm vm = node.store().create(VmMetadata.now(Restart.NO), SPEC);
         node.networks().create(NetworkRequest.named("a"));
@@ -81,6 +74,8 @@ class LocalNetworksTest {
 
         Files.writeString(vm.description(), "");
         assertThat(node.volumes().unused()).isEmpty();
+        node.volumes().removeUnused(List.of("data"), _ -> {});
+        assertThat(node.volumes().find("data")).isNotNull();
         assertThat(node.networks().unused()).isEmpty();
 
         Path vms = DataFolder.of(own).resolve("vms");
@@ -91,13 +86,7 @@ class LocalNetworksTest {
 
     @Test
     void prune_holdsItsVolumes_beforeItReadsTheirUsers() throws IOException {
-        Home own =
-                new Home(
-                        Map.of(
-                                "XDG_DATA_HOME",
-                                home.toString(),
-                                "XDG_RUNTIME_DIR",
-                                home.toString()));
+        Home own = own();
         VolumeService volumes = new LocalNode(own).volumes();
         List<String> names = List.of("a", "b", "running", "missing");
         names.subList(0, 3).forEach(name -> volumes.create(name, Map.of()));
