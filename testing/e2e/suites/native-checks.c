@@ -183,6 +183,25 @@ static int appended_code_sees_the_guests_cpu(void) {
            append_cpuid(written, called, 0);
 }
 
+/* Single stores make a CPUID in a running page: of two halves, and of what was an operand. */
+static int patched_code_sees_the_guests_cpu(void) {
+    for (int changed = 5; changed <= 7; changed++) {
+        uint8_t *page = pages(1, PROT_READ | PROT_WRITE | PROT_EXEC, MAP_PRIVATE), *code = page + 2048;
+        volatile uint8_t *patch = code + changed + 1;
+        memset(page, 0x90, PAGE);
+        page[64] = 0xc3;
+        memcpy(code, brand, 6);
+        memcpy(code + 7, brand + 6, 4);
+        uint8_t right = *patch;
+        *patch = changed == 5 ? 0xb8 /* mov eax */ : 0x90;
+        for (int i = 0; i < ROUNDS; i++) ((void (*)(void))(page + 64))();
+        *(volatile uint8_t *)(page + 1024) = 0xc3;
+        *patch = right;
+        if (!names_the_guest(code)) return 0;
+    }
+    return 1;
+}
+
 static int rewrite_often(void) {
     uint8_t *code = pages(1, PROT_READ | PROT_WRITE | PROT_EXEC, MAP_PRIVATE);
     return rewrite_and_call(code, code, 1);
@@ -441,6 +460,7 @@ int main(int count, char **arguments) {
     CHECK(cpu_is_the_guests);
     CHECK(time_and_cpu_number_are_the_guests);
     CHECK(rewritten_code_runs);
+    CHECK(patched_code_sees_the_guests_cpu);
     CHECK(code_rewritten_through_another_address_runs);
     CHECK(data_beside_hot_code_stays_intact);
     CHECK(appended_code_sees_the_guests_cpu);

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(1800)
 class NativeModeTest extends OwnFoldersFixture {
     private static final String PROPERTY = "queztl.cpu.native";
-    private static final int CHECKS = 18;
+    private static final int CHECKS = 19;
     private static final int SECCOMP = 317, SIGSTOP = 19;
 
     private OwnFolders cli(String mode, String... prefix) {

@@ -9,6 +9,7 @@ import io.queztl.emulator.machinecode.CodePageMap;
 import io.queztl.emulator.machinecode.HostCode;
 import io.queztl.emulator.machinecode.HostRegion;
 import io.queztl.emulator.mmu.RemotePages;
+import io.queztl.emulator.nativemode.SensitiveInstructions;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.machine.memory.SecondStage;
 import io.queztl.machine.node.PageAccess;
@@ -99,6 +100,9 @@ public final class CodeCache {
     private final CodePages pages = new CodePages();
     private final AtomicInteger kept = new AtomicInteger();
 
+    /** After so many stores to a page that runs natively, it may have become data. */
+    private static final int MAX_IGNORED_STORES = 64;
+
     /** How often translated code was invalidated. */
     private final AtomicInteger translated = new AtomicInteger();
 
@@ -180,7 +184,9 @@ public final class CodeCache {
         int before = translated.get();
         synchronized (page) {
             page.generation++;
-            stopNativeUse(page);
+            if (!keepsSearchValid(page, physical, bytes)) {
+                stopNativeUse(page);
+            }
             page.patched = true;
             page.sought = false;
             if (page.stored == null && !page.isEmpty() && page.isFree(physical, bytes)) {
@@ -195,7 +201,9 @@ public final class CodeCache {
                 page.patched = false;
                 page.searches = 0;
                 page.copy = null;
-                unwatch(physical);
+                if (!page.runsNatively) {
+                    unwatch(physical);
+                }
             }
         }
         if (translated.get() == before) {
@@ -394,16 +402,36 @@ public final class CodeCache {
     /**
      * Returns a test of whether a page of RAM has not been written since this call. The first write
      * ends the stretches of native mode, and is noted in {@link #nativeChanges}.
+     *
+     * @param exact false to ignore stores that cannot have made one of the {@link
+     *     SensitiveInstructions}
      */
-    public BooleanSupplier unchanged(Cpu c, long physical) {
+    public BooleanSupplier unchanged(Cpu c, long physical, boolean exact) {
         CodePage page = page(c, physical);
-        long generation;
+        long ends;
         synchronized (page) {
-            generation = page.generation;
+            ends = page.nativeEnds;
+            if (exact || !page.runsNatively) {
+                page.ignorableStores = exact ? 0 : MAX_IGNORED_STORES;
+            }
             page.runsNatively = true;
         }
         watch(c, physical);
-        return () -> !page.dropped && page.generation == generation;
+        return () -> !page.dropped && page.nativeEnds == ends;
+    }
+
+    /** Whether a store that has been made may go unnoticed by native mode. */
+    private boolean keepsSearchValid(CodePage page, long physical, long bytes) {
+        if (!page.runsNatively || page.ignorableStores == 0 || bytes > Long.BYTES) {
+            return false;
+        }
+        page.ignorableStores--;
+        long ramOffset = shared.memory.secondStage().ramPage(physical);
+        return ramOffset >= 0
+                && !SensitiveInstructions.mayDependOn(
+                        shared.memory.ram().address() + ramOffset,
+                        (int) physical & 0xfff,
+                        (int) bytes);
     }
 
     /** Prepares {@link #unchanged} for several pages, which then stops the vCPUs only once. */
@@ -421,6 +449,7 @@ public final class CodeCache {
     private void stopNativeUse(CodePage page) {
         if (page.runsNatively) {
             page.runsNatively = false;
+            page.nativeEnds++;
             nativeChanges.add(page.physical);
             shared.exclusive.forEach(c -> c.attend(Cpu.ATTENTION_CODE));
         }

@@ -29,6 +29,12 @@ final class CodePage {
     /** A sandboxed process may execute it, and must learn of the next write. */
     boolean runsNatively;
 
+    /** Changes when {@link #runsNatively} is cleared. */
+    volatile long nativeEnds;
+
+    /** How many more harmless stores native mode need not learn of. */
+    int ignorableStores;
+
     /** Its region from {@link StoredCode}, which any write invalidates. */
     @Nullable HostRegion stored;
 

@@ -69,6 +69,7 @@ public final class NativeCpu implements AutoCloseable {
     private final StartAttempts attempts = new StartAttempts(System.nanoTime());
 
     private final Polling polling;
+    private final CodeStores codeStores = new CodeStores();
 
     /** The process whose executor may be polling. */
     private @Nullable SandboxProcess polled;
@@ -283,7 +284,11 @@ public final class NativeCpu implements AutoCloseable {
                     (error & ERROR_FETCH) != 0
                             ? HostAbi.EXECUTE
                             : (error & ERROR_WRITE) != 0 ? HostAbi.WRITE : HostAbi.READ;
-            rights = map(space, address, access);
+            if (access == HostAbi.WRITE && isPatch(space, address)) {
+                access = 0; // The interpreter makes this one store, and the page stays executable.
+            } else {
+                rights = map(space, address, access);
+            }
         }
         boolean sensitive = access == HostAbi.EXECUTE && (rights & ShadowSpace.SENSITIVE) != 0;
         // If nothing had to be mapped, the fault has another reason, and would come again.
@@ -386,6 +391,14 @@ public final class NativeCpu implements AutoCloseable {
             polled = null;
             process.block();
         }
+    }
+
+    private boolean isPatch(ShadowSpace space, long address) {
+        long physical = guest.writablePage(address);
+        return physical >= 0
+                && c.remote == null
+                && space.executes(address, physical)
+                && codeStores.isSingle(c.rip, address);
     }
 
     private int map(ShadowSpace space, long address, int access) {

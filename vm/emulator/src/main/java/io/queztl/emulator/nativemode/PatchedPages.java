@@ -58,7 +58,7 @@ final class PatchedPages {
 
     /** Orders a copy of a page to be mapped; false if the page cannot be patched. */
     boolean add(long address, long physical) {
-        BooleanSupplier isCurrent = c.shared.codeCache.unchanged(c, physical);
+        BooleanSupplier isCurrent = c.shared.codeCache.unchanged(c, physical, true);
         long ramOffset = c.shared.memory.secondStage().ramPage(physical);
         byte[] original = read(physical);
         byte[] content = original.clone();

@@ -56,7 +56,7 @@ final class SearchedPages {
         removeIfWritten(physical);
         Page known = byPhysical.get(physical);
         if (known == null) {
-            BooleanSupplier isUnchanged = c.shared.codeCache.unchanged(c, physical);
+            BooleanSupplier isUnchanged = c.shared.codeCache.unchanged(c, physical, false);
             add(new Page(physical, new Address(address, null), isUnchanged));
         } else if (known.addresses.value != address) {
             add(new Page(physical, new Address(address, known.addresses), known.isUnchanged));

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * XCR0. A page with one of them is not executable in the sandbox, except as a {@link PatchedPages
  * patched copy}. This serves exactness; isolation does not depend on it.
  */
-final class SensitiveInstructions {
+public final class SensitiveInstructions {
     private static final int PAGE = StubLayout.PAGE;
     private static final int ESCAPE = 0x0F;
 
@@ -64,6 +64,27 @@ final class SensitiveInstructions {
             }
         }
         return beginsIn(page, last, PAGE - 2) || crossesBorder(linear, page);
+    }
+
+    /**
+     * Whether the bytes of a store could be part of one, or change how one is decoded.
+     *
+     * @param page the host's address of the page
+     */
+    public static boolean mayDependOn(long page, int offset, int bytes) {
+        if (offset < 2 || offset + bytes > PAGE - 2) {
+            return true; // The page's neighbours are unknown.
+        }
+        for (int at = offset - 2; at < Math.min(offset + bytes + FAR, PAGE - 2); at++) {
+            if (matches(threeBytes(page + at), true)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private static int threeBytes(long address) {
+        return HOST.getShort(address) & 0xffff | HOST.getByte(address + 2) << 16;
     }
 
     /** Returns the offsets of their opcodes within a page. */
@@ -152,8 +173,7 @@ final class SensitiveInstructions {
 
     private boolean beginsIn(long page, int from, int to) {
         for (int at = from; at < to; at++) {
-            int bytes = HOST.getShort(page + at) & 0xffff | HOST.getByte(page + at + 2) << 16;
-            if (matches(bytes)
+            if (matches(threeBytes(page + at), rdtsc)
                     && (at < NEAR
                             || isOpcode(page, at, Math.min(at, FAR))
                             || isOpcode(page, at, NEAR))) {
@@ -164,7 +184,7 @@ final class SensitiveInstructions {
     }
 
     /** Whether three bytes, the first one lowest, could be such an instruction. */
-    private boolean matches(int bytes) {
+    private static boolean matches(int bytes, boolean rdtsc) {
         if ((bytes & 0xff) != ESCAPE) {
             return false;
         }
@@ -227,6 +247,6 @@ final class SensitiveInstructions {
             return false;
         }
         int bytes = HOST.getShort(first + PAGE - 2) & 0xffff | HOST.getShort(second) << 16;
-        return matches(bytes) || matches(bytes >> 8);
+        return matches(bytes, rdtsc) || matches(bytes >> 8, rdtsc);
     }
 }

@@ -411,14 +411,20 @@ final class ShadowSpace implements SearchedPages.Mappings {
 
     @Override
     public void withdraw(long address, long physical) {
-        ShadowTable t = find(address);
-        int index = ShadowTable.index(address);
-        if (t != null
-                && (t.pages[index] & GuestTables.ADDRESS) == physical
-                && (t.rights[index] & (HostAbi.EXECUTE | PATCHED)) == HostAbi.EXECUTE) {
+        if (executes(address, physical) && find(address) instanceof ShadowTable t) {
+            int index = ShadowTable.index(address);
             t.rights[index] &= ~HostAbi.EXECUTE;
             process.protect(address, t.rights[index] & HOST_RIGHTS);
         }
+    }
+
+    /** Whether an address has that page, with the right to execute it. */
+    boolean executes(long address, long physical) {
+        ShadowTable t = find(address);
+        int index = ShadowTable.index(address);
+        return t != null
+                && (t.pages[index] & GuestTables.ADDRESS) == physical
+                && (t.rights[index] & (HostAbi.EXECUTE | PATCHED)) == HostAbi.EXECUTE;
     }
 
     private static void forget(ShadowTable t, int index) {
