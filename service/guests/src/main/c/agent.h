@@ -92,6 +92,7 @@ int command_process(void); /* as the guest's init sees it; 0 before it exists, -
 void create_container(const char *settings); /* returns in its process 1; the caller stays as the keeper */
 long fork_into_container(int keeper); /* -1 for a keeper that is no child; a plain fork in other guests */
 long fork_beside_container(int keeper); /* once it exists; the child outlives it */
+void leave_container_pids(void); /* later children are in this process's PID namespace again */
 int watch_container(int with_mounts); /* for such a child: a pidfd of process 1; -ESRCH after its end */
 void signal_command(int keeper, int number);
 int set_freezer(enum freezer state); /* false if there is no container */
@@ -157,6 +158,14 @@ int relay(char **paths, int count); /* of Unix sockets at these paths; without a
 void await_relays(const char *settings); /* those that the settings name */
 
 /* session.c */
+#define TO_MEASURE -2
+struct reader;
+/*
+ * Reads from a pipe into the payload, or closes it if most is 0. If *left is TO_MEASURE, it becomes what the pipe held before.
+ * After -EINPROGRESS, SIGCHLD says when to call again with the same *held, for the result.
+ */
+long call_pipe(struct reader **held, int file, long most, long *left);
+
 void port_opened(int port);
 void join_other_command(void); /* programs join a container whose command has another agent */
 int session_start(uint32_t id, int flags, int rows, int columns, const struct program *program);

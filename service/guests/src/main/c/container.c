@@ -197,10 +197,15 @@ long fork_into_container(int keeper)
     return child;
 }
 
+void leave_container_pids(void)
+{
+    enter(SYS(getpid, 0), "/ns/pid");
+}
+
 long fork_beside_container(int keeper)
 {
     await_command(keeper);
-    enter(SYS(getpid, 0), "/ns/pid");
+    leave_container_pids();
     return SYS(fork, 0);
 }
 

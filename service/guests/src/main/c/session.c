@@ -12,6 +12,8 @@ struct stream {
     int file; /* -1: closed */
     long room;
     long left; /* what the program has left when it ended; -1 before that */
+    int unwanted; /* it is to be closed */
+    struct reader *reader; /* the thread that is still in a call on it */
 };
 
 struct session {
@@ -280,16 +282,39 @@ static void tell_what_is_read(struct session *s)
 
 /* ---- output */
 
+static long read_output(struct session *s, struct stream *t, long most)
+{
+    struct pollfd now = {t->file, POLLIN, 0};
+    if (s->terminal) return SYS(read, t->file, payload, most);
+    /* Unlike a read, a poll needs no lock. */
+    if (!t->reader && SYS(poll, &now, 1, 0) == 0) return -EAGAIN;
+    if (!t->reader && !(now.revents & POLLIN)) return 0;
+    return call_pipe(&t->reader, t->file, most, &t->left);
+}
+
+/* The first call may only complete an earlier read. */
+static void close_unwanted(struct stream *t)
+{
+    long unmeasured = 0;
+    if (t->unwanted && t->reader) call_pipe(&t->reader, -1, 0, &unmeasured);
+    if (!t->unwanted || t->reader) return;
+    if (t->file >= 0) call_pipe(&t->reader, t->file, 0, &unmeasured);
+    t->file = -1;
+}
+
 /* True if there is no more of it, for now or for ever. */
 static int pass_output(struct session *s, int which)
 {
     struct stream *t = &s->streams[which];
-    while (t->file >= 0 && t->left != 0) {
+    while (t->file >= 0 && t->left != 0 && !t->unwanted) {
         long most = COPY_BYTES - HEADER;
         if (t->room <= 0) return 0;
         if (most > t->room) most = t->room;
         if (t->left > 0 && most > t->left) most = t->left;
-        long n = SYS(read, t->file, payload, most);
+        int begun = t->reader != 0; /* so it may have missed the program's last output */
+        long n = read_output(s, t, most);
+        if (n == -EINPROGRESS) return 0;
+        if (n == -EAGAIN && begun) continue;
         if (n == -EAGAIN) return 1;
         if (n <= 0) {
             close_file(&t->file);
@@ -302,9 +327,9 @@ static int pass_output(struct session *s, int which)
             if (rest > 0) n += rest;
         }
         t->room -= n;
-        if (t->left > 0) t->left -= n;
+        if (t->left > 0) t->left -= n < t->left ? n : t->left;
         send_frame(s->id, which ? ERRORS : OUTPUT, n);
-        if (n < most && !s->terminal) return 1;
+        if (n < most && !s->terminal && !begun) return 1;
     }
     return 1;
 }
@@ -314,11 +339,11 @@ static void drop_output(struct session *s)
 {
     for (int i = 0; i < 2; i++) {
         struct stream *t = &s->streams[i];
-        if (t->file < 0) continue;
-        long n = SYS(read, t->file, payload, COPY_BYTES - HEADER);
-        if (n != -EAGAIN && n <= 0) close_file(&t->file);
+        if (t->file < 0 || t->unwanted) continue;
+        long n = read_output(s, t, COPY_BYTES - HEADER);
+        if (n != -EAGAIN && n != -EINPROGRESS && n <= 0) close_file(&t->file);
     }
-    s->used = s->streams[0].file >= 0 || s->streams[1].file >= 0;
+    s->used = s->streams[0].file >= 0 || s->streams[1].file >= 0 || s->streams[0].reader || s->streams[1].reader;
 }
 
 /* ---- the end */
@@ -331,12 +356,7 @@ static void reap(void)
             if (!s->used || s->ended || s->process != process) continue;
             s->ended = 1;
             s->status = exit_status(status);
-            for (int i = 0; i < 2; i++) {
-                struct stream *t = &s->streams[i];
-                int waiting = 0;
-                if (t->file >= 0 && !s->terminal) SYS(ioctl, t->file, FIONREAD, &waiting);
-                t->left = s->terminal ? OUTPUT_WINDOW : waiting;
-            }
+            s->streams[0].left = s->streams[1].left = s->terminal ? OUTPUT_WINDOW : TO_MEASURE;
         }
     }
 }
@@ -362,6 +382,8 @@ static void finish(struct session *s)
 
 static void serve(struct session *s)
 {
+    close_unwanted(&s->streams[0]);
+    close_unwanted(&s->streams[1]);
     if (s->ended == 2) {
         drop_output(s);
         return;
@@ -401,7 +423,8 @@ int session_wait(int signals)
         if (!s->used) continue;
         if (s->start < s->end) n = add(polls, n, s->input, POLLOUT);
         for (int i = 0; i < 2; i++) {
-            if (s->streams[i].room > 0 || s->ended == 2) n = add(polls, n, s->streams[i].file, POLLIN);
+            struct stream *t = &s->streams[i];
+            if (!t->reader && (t->room > 0 || s->ended == 2)) n = add(polls, n, t->file, POLLIN);
         }
         unread |= s->consumed < s->received;
     }
@@ -447,7 +470,7 @@ void session_frame(uint32_t id, int kind, unsigned char *data, size_t bytes)
         if (bytes >= 8) s->streams[number(data, 0) & 1].room += number(data, 1);
         break;
     case READER_GONE:
-        if (bytes >= 4 && !s->terminal) close_file(&s->streams[number(data, 0) & 1].file);
+        if (bytes >= 4 && !s->terminal) s->streams[number(data, 0) & 1].unwanted = 1;
         if (s->terminal) close_all(s); /* it hangs up */
         break;
     }
