@@ -1,6 +1,7 @@
 package io.queztl.e2e.shares;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.docker.DockerFixture;
 import io.queztl.e2e.shares.CooperationSteps.Step;
@@ -21,6 +22,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -91,7 +93,7 @@ class RandomFilesTest extends DockerFixture {
         String mount = place == Place.VOLUME ? VOLUME : data.toString();
         try (Workers workers = new Workers(this, program, mount, local)) {
             workers.startAll(data);
-            new Round(new Random(seed), workers, top, local, small).run(period);
+            new Round(new Random(seed), workers, top, local, small ? data : null).run(period);
             assertHarmless(data.resolve("owned"));
         } finally {
             if (small) {
@@ -132,7 +134,10 @@ class RandomFilesTest extends DockerFixture {
         private final List<Event> events = new ArrayList<>();
         private int eventCount;
 
-        Round(Random random, Workers workers, Path top, Path local, boolean small) {
+        /** While the disk is full, waits until the VMs have let go of deleted files. */
+        private Runnable freed = () -> {};
+
+        Round(Random random, Workers workers, Path top, Path local, @Nullable Path small) {
             this.random = random;
             this.workers = workers;
             this.top = top;
@@ -143,8 +148,8 @@ class RandomFilesTest extends DockerFixture {
             }
             events.add(this::copyIn);
             events.add(this::copyOut);
-            if (small) {
-                events.add(_ -> fillDisk());
+            if (small != null) {
+                events.add(_ -> fillDisk(small));
             }
         }
 
@@ -170,9 +175,11 @@ class RandomFilesTest extends DockerFixture {
         private void singleSteps(boolean alsoSettled) throws Exception {
             int who = random.nextInt(Workers.COUNT);
             workers.compare(who, SingleSteps.any(random, who > 0));
+            freed.run();
             if (alsoSettled) {
                 String change = SingleSteps.changeOfSettledFile(random);
                 workers.compare(who, change);
+                freed.run();
                 for (int container = 1; container < Workers.COUNT; container++) {
                     workers.compare(container, "stat " + change.split(" ", -1)[1] + " -");
                     workers.compare(container, "stat " + SingleSteps.settledFile(random) + " -");
@@ -255,12 +262,22 @@ class RandomFilesTest extends DockerFixture {
             workers.compare("tree /" + name + " " + OWNERS, target, local);
         }
 
-        private void fillDisk() throws Exception {
+        private void fillDisk(Path disk) throws Exception {
+            freed =
+                    () ->
+                            await("the space of deleted files")
+                                    .until(() -> freeBytes(disk) == freeBytes(local));
+            freed.run();
             workers.compare(random.nextInt(Workers.COUNT), "fill /fill -");
             for (int left = random.nextInt(20, 100); left > 0; left--) {
                 singleSteps(random.nextBoolean());
             }
             workers.compare(random.nextInt(Workers.COUNT), "unlink /fill -");
+            freed = () -> {};
+        }
+
+        private static long freeBytes(Path disk) throws IOException {
+            return Files.getFileStore(disk).getUsableSpace();
         }
     }
 }

@@ -410,6 +410,11 @@ final class Locator {
         }
     }
 
+    /** See {@link Pins#releaseDeleted}. */
+    void releaseDeleted() {
+        pins.releaseDeleted();
+    }
+
     /** Separates a node from its file, which gets another node if it is seen again. */
     void forget(int node) {
         pins.remove(node);

@@ -3,7 +3,10 @@ package io.queztl.devices.virtio.fs;
 import io.queztl.devices.share.Share;
 import io.queztl.linux.FileStatus;
 import io.queztl.linux.HostFolder.Entry;
+import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
 
@@ -16,12 +19,13 @@ final class Pins {
     private static final int MOST_LASTING = Math.min(1024, Share.MAX_OPEN / 16);
     private static final int MOST_BRIEF = Math.min(32, MOST_LASTING);
 
-    /** A pinned file keeps its space after it is deleted. */
+    /** A pinned file keeps its space after it is deleted, until {@link #releaseDeleted}. */
     private static final long LARGEST_FILE = 16 << 20;
 
     private final SequencedMap<Integer, Entry> lasting = new LinkedHashMap<>(16, 0.75f, true);
     private final SequencedMap<Integer, Entry> brief = new LinkedHashMap<>(16, 0.75f, true);
     private final Share share;
+    private List<Entry> deleted = List.of();
 
     /** On NFS a file that is open cannot be deleted properly; a single file goes by its name. */
     private final boolean pinsFiles;
@@ -66,6 +70,23 @@ final class Pins {
         pins.put(node, file);
         if (pins.size() > most) {
             pins.pollFirstEntry().getValue().close();
+        }
+    }
+
+    /**
+     * Releases the files that were deleted already at the previous call, and so frees their space.
+     */
+    void releaseDeleted() {
+        List<Entry> earlier = deleted;
+        deleted = new ArrayList<>();
+        for (Iterator<Entry> files = brief.values().iterator(); files.hasNext(); ) {
+            Entry file = files.next();
+            if (earlier.contains(file)) {
+                files.remove();
+                file.close();
+            } else if (file.status().links() == 0) {
+                deleted.add(file);
+            }
         }
     }
 

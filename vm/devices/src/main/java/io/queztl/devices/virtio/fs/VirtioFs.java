@@ -20,6 +20,8 @@ import io.queztl.devices.virtio.fs.VirtioFsState.Held;
 import io.queztl.devices.virtio.fs.VirtioFsState.Unlock;
 import io.queztl.devices.virtio.fs.VirtioFsState.Waiter;
 import io.queztl.images.disk.ScatterList;
+import io.queztl.linux.LinuxException;
+import io.queztl.linux.Log;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.machine.state.Snapshottable;
 import java.io.IOException;
@@ -140,7 +142,7 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
         chain = new DescriptorChain(memory);
         list = new ScatterList(memory.ram());
         retry = new RetryTimer(name, this::wakeWaiters);
-        poller = new ChangePoller(name, server, this::wakeAgent);
+        poller = new ChangePoller(name, server, this::tick);
         withheld = new WithheldReplies(gate);
         gate.onRefreshed(() -> {
             if (!withheld.isEmpty() || !server.unlocks.isEmpty()) {
@@ -173,6 +175,19 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
     public HostChanges hostChanges() {
         poller.start();
         return new HostChanges(server, serving);
+    }
+
+    private void tick() {
+        wakeAgent();
+        if (serving.tryLock()) {
+            try {
+                server.session.locator.releaseDeleted();
+            } catch (LinuxException e) {
+                Log.debug(VirtioFs.class, "the search for deleted files", e);
+            } finally {
+                serving.unlock();
+            }
+        }
     }
 
     @Override
