@@ -40,7 +40,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, vm: db}
             exp_annotations:
-              summary: "A failover of db would lose over 5 minutes of writes; see 'queztl inspect'."
+              summary: "db has had no failover checkpoint for over 5 minutes; see 'queztl inspect'."
   - interval: 1m
     input_series:
       - series: queztl_backup_failed{vm="db"}

@@ -19,7 +19,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "A failover of {{ $labels.vm }} would lose over 5 minutes of writes; see 'queztl inspect'."
+          summary: "{{ $labels.vm }} has had no failover checkpoint for over 5 minutes; see 'queztl inspect'."
       - alert: QueztlBackupFailed
         expr: max by (vm) (queztl_backup_failed) == 1
         for: 15m

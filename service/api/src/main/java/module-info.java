@@ -23,4 +23,5 @@ module io.queztl.api {
     exports io.queztl.api.resource;
     exports io.queztl.api.rpc;
     exports io.queztl.api.spec;
+    exports io.queztl.api.task;
 }

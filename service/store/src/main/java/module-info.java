@@ -15,6 +15,7 @@ module io.queztl.store {
     exports io.queztl.store.backup;
     exports io.queztl.store.checkpoint;
     exports io.queztl.store.cluster;
+    exports io.queztl.store.journal;
     exports io.queztl.store.network;
     exports io.queztl.store.pool;
     exports io.queztl.store.snapshot;

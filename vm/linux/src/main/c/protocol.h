@@ -31,6 +31,7 @@ enum {
     ON_REQUEST = 8192,
     CONTROL = 16384,
     FOLLOW = 32768,
+    DESCRIBE = 1 << 20,
 };
 
 /* The broker's descriptors when it starts. */
@@ -51,6 +52,7 @@ enum operation {
     DO_SYMLINK,
     DO_LISTEN,
     DO_UNLINK,
+    DO_DESCRIBE, /* the second descriptor has the text; the reply carries the helper's output */
     /* On two such names. */
     DO_LINK,
     DO_RENAME,

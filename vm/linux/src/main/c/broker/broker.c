@@ -22,7 +22,7 @@
 
 static const char *const OPERATIONS[] = {
     "open", "connect", "chmod", "utimes", "truncate", "setxattr", "removexattr", "create",
-    "mkdir", "symlink", "listen", "unlink", "link", "rename", "signal"};
+    "mkdir", "symlink", "listen", "unlink", "describe", "link", "rename", "signal"};
 
 /* A file, or a name in a folder. */
 struct place {
@@ -130,6 +130,12 @@ static long open_file(const struct place *place, int flags)
     return give(file);
 }
 
+static int has_prefix(const char *text, const char *prefix)
+{
+    while (*prefix && *text == *prefix) text++, prefix++;
+    return !*prefix;
+}
+
 static long change_file(const struct place *place)
 {
     const long *numbers = request.numbers;
@@ -143,8 +149,9 @@ static long change_file(const struct place *place)
     case DO_TRUNCATE:
         return SYS(truncate, place->handle, numbers[0]);
     }
-    for (int i = 0; i < 5; i++) {
-        if (name[i] != "user."[i]) return REFUSED;
+    /* Shares set ACLs, and keep the owners of symbolic links in the last kind. */
+    if (!has_prefix(name, "user.") && !has_prefix(name, "system.posix_acl_") && !has_prefix(name, "trusted.queztl")) {
+        return REFUSED;
     }
     if (request.operation == DO_REMOVE_ATTRIBUTE) return SYS(removexattr, place->handle, name);
     if ((unsigned long)numbers[0] > MAX_VALUE) return -E2BIG;
@@ -195,7 +202,7 @@ static long move(const struct place *from, const struct place *to)
     return result;
 }
 
-static long perform(const struct place *place, const struct place *to)
+static long perform(const struct place *place, const struct place *to, int text)
 {
     switch (request.operation) {
     case DO_OPEN:
@@ -215,6 +222,8 @@ static long perform(const struct place *place, const struct place *to)
         if (result && owned) own(place->path);
         return result;
     }
+    case DO_DESCRIBE:
+        return place->rights & DESCRIBE ? give(start_describer(place->path, text)) : REFUSED;
     case DO_LINK:
         if (!(place->rights & READ) || !S_ISREG(place->status.st_mode)) return REFUSED;
         if (!(to->rights & (OWNED | CREATE)) || to->rights & LINKED) return REFUSED;
@@ -265,7 +274,7 @@ static long serve(const int files[2])
     /* A connection also makes a grant last that the process does not need yet. */
     for (int granted = request.operation == DO_CONNECT; granted < 2 && result == REFUSED; granted++) {
         for (int i = 0; i < count; i++) places[i].rights = rights_at(places[i].path, granted);
-        result = perform(&places[0], &places[1]);
+        result = perform(&places[0], &places[1], files[1]);
     }
     return result;
 }

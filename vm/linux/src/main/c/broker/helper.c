@@ -1,4 +1,5 @@
 #include "helper.h"
+#include "policy.h"
 #include <signal.h>
 #include <sys/resource.h>
 
@@ -7,6 +8,7 @@
 
 /* How long a translator may wait for its turn, and then run. */
 #define TRANSLATOR_SECONDS 120
+#define DESCRIBER_SECONDS 60
 
 static char description[MAX_VALUE + 1];
 
@@ -40,6 +42,23 @@ void become_helper(const char *job, int input, int output)
     texts[count] = job;
     SYS(execve, texts[command], texts + command, texts + 1);
     quit();
+}
+
+long start_describer(const char *path, int text)
+{
+    static char job[16 + PATH_BYTES];
+    int ends[2];
+    long result = SYS(socketpair, AF_UNIX, SOCK_STREAM, 0, ends);
+    if (result) return result;
+    if (!(result = SYS(fork, 0))) {
+        put_text(put_text(job, "describe "), path);
+        SYS(lseek, text, 0, SEEK_SET);
+        SYS(alarm, DESCRIBER_SECONDS);
+        become_helper(job, text, ends[1]);
+    }
+    SYS(close, ends[1]);
+    if (result < 0) SYS(close, ends[0]);
+    return result < 0 ? result : ends[0];
 }
 
 long start_translator(int pages)

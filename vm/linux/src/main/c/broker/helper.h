@@ -13,4 +13,7 @@ _Noreturn void become_helper(const char *job, int input, int output);
 /* Has the helper translate the pages in a file, after the helpers of other brokers. */
 long start_translator(int pages);
 
+/* Has the helper check the text in a file, and make it the description at a path. Returns a socket with its output. */
+long start_describer(const char *path, int text);
+
 #endif

@@ -32,7 +32,8 @@ long ask(struct request *request, int one, int other, const void *value, size_t 
     SYS(close, one);
     SYS(close, other);
     long asked = request->operation;
-    int opens = asked == DO_OPEN || asked == DO_CREATE || asked == DO_CONNECT || asked == DO_LISTEN || asked == DO_ACCEPT;
+    int opens = asked == DO_OPEN || asked == DO_CREATE || asked == DO_CONNECT || asked == DO_LISTEN || asked == DO_ACCEPT
+                || asked == DO_DESCRIBE;
     if (result || !opens) return result;
     return files[0] < 0 ? -EMFILE : files[0];
 }
@@ -342,6 +343,13 @@ void *substitute(const char *name)
         if (!strcmp(name, SUBSTITUTES[i].name)) return SUBSTITUTES[i].function;
     }
     return 0;
+}
+
+EXPORT int queztl_describe(const char *path, int text)
+{
+    struct request request = {DO_DESCRIBE};
+    long folder = find_parent(AT_FDCWD, path, request.names[0]);
+    return outcome(folder < 0 ? folder : ask(&request, folder, SYS(fcntl, text, F_DUPFD_CLOEXEC, 0), 0, 0));
 }
 
 EXPORT void *queztl_substitute(const char *name)

@@ -119,7 +119,7 @@ public final class VmHost {
         return Network.named(name);
     }
 
-    /** Deletes a named network in which no VM is running. */
+    /** Deletes a named network to which no VM, running or stopped, is connected. */
     public void deleteNetwork(String name) {
         Failures.run(() -> node.networks().remove(name));
         audit("network.remove", name);

@@ -10,6 +10,7 @@ import io.queztl.cli.access.AuditCommand;
 import io.queztl.cli.access.CommandAudit;
 import io.queztl.cli.access.RemoteChoice;
 import io.queztl.cli.access.RemoteCommands;
+import io.queztl.cli.access.TasksCommand;
 import io.queztl.cli.access.TokenCommands;
 import io.queztl.cli.appliance.ApplianceCommands;
 import io.queztl.cli.backup.BackupCommands;
@@ -178,6 +179,7 @@ public final class Cli extends CommandGroup {
             case "token" -> TokenCommands.line(home, io);
             case "appliance" -> ApplianceCommands.line(home, io);
             case "audit" -> new CommandLine(new AuditCommand(home, io));
+            case "tasks" -> new CommandLine(new TasksCommand(home, io));
             case "pool" -> PoolCommand.line(home, io);
             case "daemon" -> new CommandLine(new DaemonCommand(home, io));
             case "host" -> HostCommands.line(home, io);

@@ -9,11 +9,17 @@ import io.queztl.api.backup.RestoreRequest;
 import io.queztl.api.backup.Retention;
 import io.queztl.api.backup.RetentionChange;
 import io.queztl.api.backup.VmSelection;
+import io.queztl.api.control.StreamOutput;
 import io.queztl.api.control.VmStream;
 import io.queztl.api.rpc.RpcJson;
+import io.queztl.api.task.TaskInfo;
+import io.queztl.api.task.Warnings;
+import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.JsonObject;
 import io.queztl.base.json.RecordJson;
+import io.queztl.images.tree.TarReader;
+import io.queztl.store.backup.KnownPlaces;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.ArrayList;
@@ -24,6 +30,9 @@ import org.jspecify.annotations.Nullable;
 
 /** {@code /v1/backups}, and the routes that back a VM or the cluster up. */
 final class BackupRoutes {
+    /** How many names a summary lists. */
+    private static final int NAMED = 8;
+
     private final RecordJson json;
     private final Tasks tasks;
 
@@ -47,6 +56,12 @@ final class BackupRoutes {
         router.add(Role.ADMIN, "POST", "/v1/backups/{backup}/restore-volume", all::restoreVolume);
         router.add(Role.ADMIN, "GET", "/v1/backups/{backup}/files", all::files);
         router.add(Role.ADMIN, "GET", "/v1/backups/{backup}/archive", all::extract);
+        router.add(Role.ADMIN, "GET", "/v1/backups/{backup}/file", all::file);
+        router.add(
+                Role.ADMIN,
+                "GET",
+                "/v1/backup-places",
+                exchange -> exchange.json(200, KnownPlaces.read(home).places()));
         router.add(Role.ADMIN, "PUT", "/v1/backups/{backup}/protection", all::protect);
         router.add(Role.ADMIN, "DELETE", "/v1/backups/{backup}/protection", all::unprotect);
         BackupScheduleRoutes.addTo(router, home);
@@ -93,7 +108,14 @@ final class BackupRoutes {
                 "backup",
                 vm,
                 progress ->
-                        json.write(exchange.node().backups().create(vm, place, full, progress)));
+                        created(
+                                exchange.node().backups().create(vm, place, full, progress),
+                                place));
+    }
+
+    private Outcome created(BackupInfo backup, BackupPlace place) {
+        return Outcome.done(
+                json.write(backup), "created backup %s in %s.".formatted(backup.name(), place));
     }
 
     private void createOfCluster(Exchange exchange)
@@ -101,11 +123,11 @@ final class BackupRoutes {
         JsonObject body = exchange.requiredBody();
         BackupPlace place = place(body.requiredText("place"));
         body.finish();
-        tasks.start(
+        tasks.startWithoutVm(
                 exchange,
                 "backup",
-                null,
-                _ -> json.write(exchange.node().backups().createOfCluster(place)));
+                "(cluster)",
+                _ -> created(exchange.node().backups().createOfCluster(place), place));
     }
 
     private void list(Exchange exchange) throws IOException, InterruptedException {
@@ -117,11 +139,37 @@ final class BackupRoutes {
         BackupPlace place = place(body.requiredText("place"));
         List<String> names = body.texts("backups");
         body.finish();
-        tasks.start(
+        tasks.startWithoutVm(
                 exchange,
                 "verify backups",
-                null,
-                _ -> Map.of("backups", array(exchange.node().backups().verify(names, place))));
+                names.isEmpty() ? place.toString() : listed(names),
+                _ -> verified(exchange.node().backups().verify(names, place)));
+    }
+
+    private Outcome verified(List<BackupInfo> backups) {
+        Map<String, ?> result = Map.of("backups", array(backups));
+        List<String> damage =
+                backups.stream()
+                        .filter(each -> each.damaged() != null)
+                        .map(each -> "%s is damaged: %s.".formatted(each.name(), each.damaged()))
+                        .toList();
+        if (!damage.isEmpty()) {
+            return Outcome.shortOf(
+                    TaskInfo.FAILED, result, new Problem(422, String.join(" ", damage)));
+        }
+        return Outcome.done(
+                result,
+                backups.size() == 1
+                        ? "%s is intact.".formatted(backups.getFirst().name())
+                        : "all %d backups are intact.".formatted(backups.size()));
+    }
+
+    private static String listed(List<String> names) {
+        if (names.size() > NAMED) {
+            return "%s and %d more"
+                    .formatted(listed(names.subList(0, NAMED)), names.size() - NAMED);
+        }
+        return names.isEmpty() ? "nothing" : String.join(", ", names);
     }
 
     private void prune(Exchange exchange) throws Problem, IOException, InterruptedException {
@@ -131,28 +179,32 @@ final class BackupRoutes {
         Retention keep = retention(body.get("keep")).over(null);
         boolean dryRun = body.flag("dryRun");
         body.finish();
-        tasks.start(
+        tasks.startWithoutVm(
                 exchange,
-                "prune backups",
-                null,
-                progress ->
-                        Map.of(
-                                "deleted",
-                                exchange.node()
-                                        .backups()
-                                        .prune(vm, place, keep, dryRun, progress)));
+                dryRun ? "check prune" : "prune backups",
+                place.toString(),
+                progress -> {
+                    List<String> deleted =
+                            exchange.node().backups().prune(vm, place, keep, dryRun, progress);
+                    return Outcome.done(
+                            Map.of("deleted", deleted),
+                            "%s %s."
+                                    .formatted(
+                                            dryRun ? "would delete" : "deleted", listed(deleted)));
+                });
     }
 
     private void remove(Exchange exchange) throws Problem, IOException, InterruptedException {
         BackupPlace place = place(exchange.query("place"));
         List<String> names = List.of(exchange.path("backup"));
-        tasks.start(
+        tasks.startWithoutVm(
                 exchange,
                 "delete backup",
-                null,
+                listed(names),
                 progress -> {
                     exchange.node().backups().remove(names, place, progress);
-                    return Map.of("deleted", names);
+                    return Outcome.done(
+                            Map.of("deleted", names), "deleted %s.".formatted(listed(names)));
                 });
     }
 
@@ -160,17 +212,34 @@ final class BackupRoutes {
         String backup = exchange.path("backup");
         JsonObject body = exchange.requiredBody();
         BackupPlace place = place(body.requiredText("place"));
-        String name = body.textOrNull("name");
+        RestoreRequest request =
+                new RestoreRequest(
+                        List.of(backup),
+                        List.of(),
+                        false,
+                        null,
+                        body.textOrNull("name"),
+                        null,
+                        false,
+                        false,
+                        body.flag("hostAccess"));
         body.finish();
-        tasks.start(
+        tasks.startWithoutVm(
                 exchange,
                 "restore backup",
-                null,
-                progress ->
-                        exchange.node().backups().restore(backup, place, name, progress)
-                                        instanceof String vm
-                                ? Map.of("vm", vm)
-                                : null);
+                backup,
+                progress -> {
+                    List<String> vms =
+                            exchange.node().backups().restoreAll(request, place, progress);
+                    return restored(vms.isEmpty() ? null : Map.of("vm", vms.getFirst()), vms);
+                });
+    }
+
+    private static Outcome restored(@Nullable Object result, List<String> vms) {
+        return Outcome.done(
+                result,
+                "restored %s."
+                        .formatted(vms.isEmpty() ? "the cluster's configuration" : listed(vms)));
     }
 
     private void createAll(Exchange exchange) throws Problem, IOException, InterruptedException {
@@ -179,17 +248,30 @@ final class BackupRoutes {
         VmSelection selection = selection(body);
         boolean full = body.flag("full");
         body.finish();
-        tasks.start(
+        tasks.startWithoutVm(
                 exchange,
                 "backup",
-                null,
+                selection.toString(),
                 progress -> {
                     List<BackupInfo> taken = new ArrayList<>();
-                    exchange.node()
-                            .backups()
-                            .createAll(selection, place, full, taken::add, progress);
-                    return Map.of("backups", array(taken));
+                    try {
+                        exchange.node()
+                                .backups()
+                                .createAll(selection, place, full, taken::add, progress);
+                    } catch (CommandException e) {
+                        if (!taken.isEmpty()) {
+                            Warnings.to(progress).accept("created only " + names(taken));
+                        }
+                        throw e;
+                    }
+                    return Outcome.done(
+                            Map.of("backups", array(taken)),
+                            "created %s in %s.".formatted(names(taken), place));
                 });
+    }
+
+    private static String names(List<BackupInfo> backups) {
+        return listed(backups.stream().map(BackupInfo::name).toList());
     }
 
     private void init(Exchange exchange) throws Problem, IOException, InterruptedException {
@@ -212,16 +294,18 @@ final class BackupRoutes {
                         body.textOrNull("name"),
                         body.textOrNull("suffix"),
                         body.flag("useVolumes"),
-                        body.flag("start"));
+                        body.flag("start"),
+                        body.flag("hostAccess"));
         body.finish();
-        tasks.start(
+        tasks.startWithoutVm(
                 exchange,
                 "restore backups",
-                null,
-                progress ->
-                        Map.of(
-                                "vms",
-                                exchange.node().backups().restoreAll(request, place, progress)));
+                request.toString(),
+                progress -> {
+                    List<String> vms =
+                            exchange.node().backups().restoreAll(request, place, progress);
+                    return restored(Map.of("vms", vms), vms);
+                });
     }
 
     private void restoreVolume(Exchange exchange)
@@ -233,14 +317,15 @@ final class BackupRoutes {
         String name = body.textOrNull("name");
         body.finish();
         BackupService backups = exchange.node().backups();
-        tasks.start(
+        tasks.startWithoutVm(
                 exchange,
                 "restore volume",
-                null,
-                progress ->
-                        Map.of(
-                                "volume",
-                                backups.restoreVolume(backup, place, volume, name, progress)));
+                volume,
+                progress -> {
+                    String made = backups.restoreVolume(backup, place, volume, name, progress);
+                    return Outcome.done(
+                            Map.of("volume", made), "restored volume %s.".formatted(made));
+                });
     }
 
     private static BackupPath path(Exchange exchange) {
@@ -269,6 +354,16 @@ final class BackupRoutes {
                 return;
             }
             out.close();
+            exchange.callback().succeeded();
+        }
+    }
+
+    private void file(Exchange exchange) throws IOException, InterruptedException {
+        BackupPlace place = place(exchange.query("place"));
+        try (VmStream archive = exchange.node().backups().extract(path(exchange), place)) {
+            TarReader.read(
+                    new StreamOutput(archive, OutputStream.nullOutputStream()),
+                    new SingleFile(exchange));
             exchange.callback().succeeded();
         }
     }

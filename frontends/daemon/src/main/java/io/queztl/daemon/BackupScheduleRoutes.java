@@ -5,6 +5,7 @@ import io.queztl.api.backup.BackupPlace;
 import io.queztl.api.backup.ScheduleRequest;
 import io.queztl.api.backup.VmSelection;
 import io.queztl.api.rpc.RpcJson;
+import io.queztl.api.task.Warnings;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.JsonObject;
 import io.queztl.base.json.RecordJson;
@@ -13,6 +14,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** {@code /v1/backup-schedules}, and the schedules of one VM. */
@@ -38,7 +40,7 @@ final class BackupScheduleRoutes {
     }
 
     private static ScheduleRequest request(
-            @Nullable String name, VmSelection selection, JsonObject body) {
+            @Nullable String name, VmSelection selection, boolean replace, JsonObject body) {
         ScheduleRequest request =
                 new ScheduleRequest(
                         name,
@@ -46,7 +48,8 @@ final class BackupScheduleRoutes {
                         BackupRoutes.place(body.requiredText("place")),
                         body.number("everySeconds"),
                         body.get("keep") == null ? null : BackupRoutes.retention(body.get("keep")),
-                        body.numberOrNull("verifyEverySeconds"));
+                        body.numberOrNull("verifyEverySeconds"),
+                        replace);
         body.finish();
         return request;
     }
@@ -54,9 +57,21 @@ final class BackupScheduleRoutes {
     private void set(Exchange exchange) throws Problem, IOException, InterruptedException {
         JsonObject body = exchange.requiredBody();
         ScheduleRequest request =
-                request(body.textOrNull("name"), BackupRoutes.selection(body), body);
+                request(
+                        body.textOrNull("name"),
+                        BackupRoutes.selection(body),
+                        body.flag("replace"),
+                        body);
         List<String> warnings = new ArrayList<>();
-        String name = exchange.node().backups().setSchedule(request, warnings::add);
+        String name =
+                exchange.node()
+                        .backups()
+                        .setSchedule(
+                                request,
+                                line ->
+                                        warnings.add(
+                                                Objects.requireNonNullElse(
+                                                        Warnings.in(line), line)));
         exchange.json(200, Map.of("name", name, "warnings", warnings));
     }
 
@@ -69,7 +84,7 @@ final class BackupScheduleRoutes {
         VmSelection vm = VmSelection.of(exchange.path("vm"));
         exchange.node()
                 .backups()
-                .setSchedule(request(null, vm, exchange.requiredBody()), this::log);
+                .setSchedule(request(null, vm, true, exchange.requiredBody()), this::log);
         exchange.noContent();
     }
 

@@ -4,9 +4,12 @@ import io.queztl.api.VmDefinitionJson;
 import io.queztl.api.VmRef;
 import io.queztl.api.access.Role;
 import io.queztl.api.cluster.ClusterStatus;
+import io.queztl.api.cluster.DrainResult;
 import io.queztl.api.cluster.MigrationOptions;
+import io.queztl.api.cluster.MigrationResult;
 import io.queztl.api.cluster.NodeInfo;
 import io.queztl.api.spec.AcceleratorChoice;
+import io.queztl.api.task.TaskInfo;
 import io.queztl.base.Secret;
 import io.queztl.base.json.JsonObject;
 import io.queztl.base.json.RecordJson;
@@ -175,13 +178,17 @@ final class ClusterRoutes {
         }
         tasks.start(
                 exchange,
-                "migrate",
+                options.check() ? "check migration" : "migrate",
                 vm.key(),
-                progress ->
-                        RecordJson.PLAIN.write(
-                                exchange.node()
-                                        .migrations()
-                                        .migrate(vm.key(), target, options, progress::migration)));
+                progress -> {
+                    MigrationResult result =
+                            exchange.node()
+                                    .migrations()
+                                    .migrate(vm.key(), target, options, progress::migration);
+                    result.warn(progress);
+                    return Outcome.done(
+                            RecordJson.PLAIN.write(result), result.summary(options.check()) + ".");
+                });
     }
 
     private void cancel(Exchange exchange) throws Problem, IOException, InterruptedException {
@@ -196,15 +203,34 @@ final class ClusterRoutes {
     private void drain(Exchange exchange) throws Problem, IOException, InterruptedException {
         MigrationOptions options = options(exchange.body(), false);
         String name = member(exchange, exchange.path("node")).name();
-        tasks.start(
+        tasks.startWithoutVm(
                 exchange,
                 "drain",
-                null,
-                progress ->
-                        RecordJson.PLAIN.write(
-                                exchange.node()
-                                        .migrations()
-                                        .drain(name, options, progress::migration)));
+                name,
+                progress -> {
+                    DrainResult result =
+                            exchange.node().migrations().drain(name, options, progress::migration);
+                    result.warn(name, progress);
+                    return drained(name, result);
+                });
+    }
+
+    private static Outcome drained(String node, DrainResult result) {
+        Object json = RecordJson.PLAIN.write(result);
+        String moved = "%d migrated".formatted(result.migrated().size());
+        if (result.isComplete()) {
+            return Outcome.done(json, "%s is drained: %s.".formatted(node, moved));
+        }
+        return Outcome.shortOf(
+                result.cancelled() ? TaskInfo.CANCELLED : TaskInfo.INCOMPLETE,
+                json,
+                new Problem(
+                        409,
+                        "%s is not empty: %s, %d still there."
+                                .formatted(
+                                        node,
+                                        moved,
+                                        result.failed().size() + result.left().size())));
     }
 
     private void undrain(Exchange exchange) throws Problem, IOException, InterruptedException {

@@ -6,6 +6,7 @@ import io.queztl.api.access.AccessService;
 import io.queztl.api.access.Role;
 import io.queztl.api.appliance.ApplianceService;
 import io.queztl.api.request.Limit;
+import io.queztl.api.task.TaskService;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.QueztlVersion;
@@ -153,11 +154,12 @@ public final class Daemon implements DaemonService {
         ConnectionGate.addTo(local);
         server.addConnector(local);
         Listeners listeners = new Listeners(server, http, options);
-        Tasks tasks = new Tasks();
+        Tasks tasks = new Tasks(home);
         StartQueue starts = new StartQueue(options.starts(), options.waiting());
         LocalNode node =
                 new LocalNode(home, new Launcher(home).withStandby(), starts, Supervision.NONE);
         DaemonPart part = new DaemonPart();
+        TaskRoutes listed = new TaskRoutes(tasks, part);
         Appliance appliance = Appliance.of(home, access, LOG);
         ApplianceService systems = new ApplianceCalls(appliance, part);
         ClusterHost cluster =
@@ -166,11 +168,13 @@ public final class Daemon implements DaemonService {
                         joined -> {
                             AotCache.makeForMember(home);
                             joined.peerServer().add(ApplianceService.class, systems);
+                            joined.peerServer()
+                                    .add(TaskService.class, listed.service(Caller.LOCAL));
                             return List.of(part.join(joined), access.store().join(joined));
                         },
                         LOG);
         Router router = router(access, cluster.node(), node, part, tasks, server);
-        RpcSocket.addTo(router, server, home, access.store(), cluster.failovers(), systems);
+        RpcSocket.addTo(router, server, home, access.store(), cluster.failovers(), systems, listed);
         router.add(
                 Role.ADMIN,
                 "POST",
@@ -210,7 +214,10 @@ public final class Daemon implements DaemonService {
                 ShutdownHook _ = ShutdownHook.add("queztl-daemon", () -> endInOrder(end, closed));
                 Closeable _ = closed::countDown;
                 cluster) {
-            cluster.start(router.guard().view(Caller.LOCAL, AccessService.class, access.store()));
+            cluster.start(
+                    router.guard().view(Caller.LOCAL, AccessService.class, access.store()),
+                    tasks,
+                    listed.service(Caller.LOCAL));
             start(server);
 
             Files.setPosixFilePermissions(socket, PosixFilePermissions.fromString("rw-------"));
@@ -296,17 +303,7 @@ public final class Daemon implements DaemonService {
                 "GET",
                 "/v1/version",
                 exchange -> exchange.json(200, Map.of("version", QueztlVersion.TEXT, "api", 1)));
-        router.add(
-                Role.VIEWER,
-                "GET",
-                "/v1/tasks",
-                exchange ->
-                        exchange.json(200, tasks.list(exchange.caller(), exchange.flag("brief"))));
-        router.add(
-                Role.VIEWER,
-                "GET",
-                "/v1/tasks/{task}",
-                exchange -> tasks.show(exchange, exchange.path("task")));
+        new TaskRoutes(tasks, part).addTo(router, local.home());
         VmRoutes.addTo(router, local.home(), new VmCreator(local, part), tasks);
         ClusterRoutes.addTo(router, part, tasks);
         AsideRoutes.addTo(router, part);

@@ -76,7 +76,11 @@ final class DaemonTraining {
                         new ClusterHost(new LocalNode(home(3)), _ -> List.of(), _ -> {})) {
             int number = 2;
             for (ClusterHost host : List.of(second, third)) {
-                host.start(new AccessStore(home(number)));
+                Tasks tasks = new Tasks(home(number));
+                host.start(
+                        new AccessStore(home(number)),
+                        tasks,
+                        new TaskRoutes(tasks, new DaemonPart()).service(Caller.LOCAL));
                 host.node()
                         .cluster()
                         .join(

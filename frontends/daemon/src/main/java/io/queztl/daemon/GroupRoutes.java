@@ -54,13 +54,18 @@ final class GroupRoutes {
         }
         GroupPolicy policy = (limits == null ? GroupPolicy.Patch.NONE : patch(limits)).initial();
         VmDefinition members = VmJson.definition(exchange, vm, home);
-        tasks.start(
+        tasks.startWithoutVm(
                 exchange,
                 "create-group",
-                null,
+                name,
                 progress ->
-                        RecordJson.PLAIN.write(
-                                exchange.node().groups().create(name, policy, members, progress)));
+                        Outcome.done(
+                                RecordJson.PLAIN.write(
+                                        exchange.node()
+                                                .groups()
+                                                .create(name, policy, members, progress)),
+                                "created group '%s'; its members start in the background."
+                                        .formatted(name)));
     }
 
     private void scale(Exchange exchange) throws Problem, IOException, InterruptedException {
@@ -105,13 +110,16 @@ final class GroupRoutes {
                 vm != null
                         ? VmJson.definition(exchange, vm, home)
                         : image == null ? present : withImage(present, image);
-        tasks.start(
+        tasks.startWithoutVm(
                 exchange,
                 "update-group",
-                null,
+                name,
                 progress ->
-                        RecordJson.PLAIN.write(
-                                exchange.node().groups().update(name, members, progress)));
+                        Outcome.done(
+                                RecordJson.PLAIN.write(
+                                        exchange.node().groups().update(name, members, progress)),
+                                "group '%s' has a new revision; its members are replaced in the background."
+                                        .formatted(name)));
     }
 
     private static VmDefinition withImage(VmDefinition vm, String image) {

@@ -31,6 +31,7 @@ final class Guard {
     private final Auditor auditor;
     private final HostRule host;
     private final Permissions permissions;
+    private final HiddenValues hidden;
 
     Guard(Node node, LocalNode local, DaemonPart part, Auditor auditor) {
         this.node = node;
@@ -39,6 +40,7 @@ final class Guard {
         this.auditor = auditor;
         host = new HostRule(node, local.home());
         permissions = new Permissions(node, host);
+        hidden = new HiddenValues(host);
     }
 
     Node node(Caller caller) {
@@ -85,7 +87,7 @@ final class Guard {
             if (audited) {
                 auditor.done(caller, call.action(), ServiceCall.subject(subject, result));
             }
-            return result;
+            return hidden.forCaller(caller, result);
         } catch (Exception e) {
             if (audited
                     || e instanceof CommandException known && known.code() == ErrorCode.DENIED) {

@@ -165,6 +165,7 @@ final class HostRule {
                                 change.memoryBytes(),
                                 change.limits())
                         .withHa(change.ha())
+                        .withMaximum(change.maxCpus(), change.maxMemoryBytes())
                         .adding(added)
                         .removing(change.remove());
         if (!change.equals(harmless)) {

@@ -22,6 +22,13 @@ final class ManualFiles {
     private ManualFiles() {}
 
     static void addTo(Router router) {
+        router.addOpen(
+                "/manual",
+                exchange -> {
+                    // Its pages have relative links.
+                    exchange.header("Location", "manual/");
+                    exchange.respond(301, WebFiles.TEXT, new byte[0]);
+                });
         router.addOpen("/manual/", exchange -> serve(exchange, "index.html"));
         router.addOpen("/manual/{file*}", exchange -> serve(exchange, exchange.path("file")));
     }

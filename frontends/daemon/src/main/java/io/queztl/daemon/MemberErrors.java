@@ -45,6 +45,11 @@ final class MemberErrors {
         return run("", step);
     }
 
+    /** Returns a node's error with members in place of options. */
+    static CommandException translate(CommandException e) {
+        return new CommandException(e.code(), message("", e), e);
+    }
+
     private static <T> T run(String subject, Supplier<T> step) {
         try {
             return step.get();

@@ -15,7 +15,7 @@ public enum Metric {
     VM_CHECKPOINT_AGE_SECONDS(
             Type.GAUGE,
             "vm id node",
-            "Age of the failover checkpoint of a VM with --ha: how much of its writes a failover can lose"),
+            "Age of the failover checkpoint of a VM with --ha: unless it is synchronous, how much of its writes a failover can lose"),
     VM_CHECKPOINT_COPIES(
             Type.GAUGE, "vm id node", "Other nodes with a recent checkpoint of the VM"),
     VM_STATS(Type.COUNTER, "vm id node section name", "The counters of 'queztl stats'"),

@@ -28,7 +28,7 @@ final class Permissions {
                     control.info control.statistics control.traffic control.nodes
                     snapshot.list snapshot.inspect image.list image.debian backup.schedules appliance.status
                     network.list network.damaged network.find network.get network.members
-                    network.referenced network.unused group.list group.get group.definition
+                    network.referenced network.unused network.users group.list group.get group.definition
                     volume.list volume.find volume.get volume.users volume.unused volume.elsewhere
                     volume.usersOfAll volume.locate
                     cluster.status cluster.settings cluster.setting cluster.explain

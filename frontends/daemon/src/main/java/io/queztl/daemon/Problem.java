@@ -5,6 +5,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.vmm.config.VmException;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import org.eclipse.jetty.http.HttpStatus;
 import org.jspecify.annotations.Nullable;
@@ -14,10 +15,19 @@ final class Problem extends Exception {
     private static final long serialVersionUID = 1L;
 
     private final int status;
+    private final String[] warnings;
 
-    Problem(int status, @Nullable String message) {
+    Problem(int status, @Nullable String message, String... warnings) {
         super(Failures.shortened(message));
         this.status = status;
+        this.warnings = warnings;
+    }
+
+    /** Returns a copy with the warnings that its task had before. */
+    Problem with(List<String> earlier) {
+        Problem copy = new Problem(status, getMessage(), earlier.toArray(String[]::new));
+        copy.initCause(getCause());
+        return copy;
     }
 
     /** The problem for any failure; one that Queztl does not expect has status 500. */
@@ -83,6 +93,9 @@ final class Problem extends Exception {
         members.put("title", HttpStatus.getMessage(status));
         members.put("status", status);
         members.put("detail", String.valueOf(getMessage()));
+        if (warnings.length > 0) {
+            members.put("warnings", List.of(warnings));
+        }
         return members;
     }
 }

@@ -28,6 +28,7 @@ import org.eclipse.jetty.server.Request;
 import org.eclipse.jetty.server.Response;
 import org.eclipse.jetty.server.handler.ErrorHandler;
 import org.eclipse.jetty.util.Callback;
+import org.eclipse.jetty.util.URIUtil;
 import org.jspecify.annotations.Nullable;
 
 /** Dispatches each request to its route, and turns failures into error responses. */
@@ -160,7 +161,7 @@ final class Router extends Handler.Abstract {
             }
             Map<String, String> names = new LinkedHashMap<>();
             for (String name : found.namedGroups().keySet()) {
-                names.put(name, Objects.requireNonNull(found.group(name)));
+                names.put(name, URIUtil.decodePath(Objects.requireNonNull(found.group(name))));
             }
             if (route.role() instanceof Role role) {
                 authorize(exchange, role, route, names);

@@ -7,6 +7,7 @@ import io.queztl.api.appliance.ApplianceService;
 import io.queztl.api.cluster.FailoverService;
 import io.queztl.api.rpc.MessagePipe;
 import io.queztl.api.rpc.RpcServer;
+import io.queztl.api.task.TaskService;
 import io.queztl.base.files.Home;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -37,7 +38,8 @@ public final class RpcSocket implements Session.Listener {
             Home home,
             AccessService access,
             FailoverService failovers,
-            ApplianceService systems) {
+            ApplianceService systems,
+            TaskRoutes tasks) {
         ServerWebSocketContainer container = ServerWebSocketContainer.ensure(jetty);
         router.add(
                 Role.VIEWER,
@@ -53,6 +55,7 @@ public final class RpcSocket implements Session.Listener {
                     server.add(
                             ApplianceService.class,
                             exchange.guarded(ApplianceService.class, systems));
+                    server.add(TaskService.class, tasks.service(exchange.caller()));
                     SocketRoutes.upgrade(container, exchange, new RpcSocket(server));
                 });
     }

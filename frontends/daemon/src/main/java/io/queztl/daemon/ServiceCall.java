@@ -72,7 +72,7 @@ record ServiceCall(String action, List<@Nullable Object> arguments) {
 
     /**
      * Describes the arguments: names, which are strings, and the types that {@link #describe}
-     * lists. So variables, input and a {@code Secret} do not appear.
+     * lists. So variables, the arguments of programs, input and a {@code Secret} do not appear.
      *
      * @param names replaces the id of a VM by its name
      */
@@ -93,8 +93,9 @@ record ServiceCall(String action, List<@Nullable Object> arguments) {
                                             : ""))
                             .strip();
             case StreamRequest.Exec exec ->
-                    Objects.requireNonNullElse(
-                            exec.program().script(), String.join(" ", exec.program().words()));
+                    exec.program().script() != null
+                            ? "sh"
+                            : exec.program().words().stream().findFirst().orElse("");
             case RestoreOptions options -> Objects.toString(options.name(), "");
             case NetworkRequest network -> network.name();
             case Membership member -> member.network();

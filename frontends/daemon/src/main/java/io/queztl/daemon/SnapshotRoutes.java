@@ -37,6 +37,9 @@ final class SnapshotRoutes {
         Map<String, Object> members = new LinkedHashMap<>();
         members.put("name", snapshot.name());
         members.put("vm", snapshot.vm());
+        if (snapshot.vmId() != null) {
+            members.put("vmId", snapshot.vmId());
+        }
         members.put("taken", snapshot.taken().toString());
         if (snapshot.damaged() != null) {
             members.put("damaged", snapshot.damaged());
@@ -71,7 +74,12 @@ final class SnapshotRoutes {
                 vm,
                 progress -> {
                     Operation.Taken taken = exchange.node().snapshots().take(vm, name, false);
-                    return Map.of("name", taken.name(), "stoodMicros", taken.stoodMicros());
+                    return Outcome.done(
+                            Map.of("name", taken.name(), "stoodMicros", taken.stoodMicros()),
+                            "created snapshot %s; the VM was paused for %d ms."
+                                    .formatted(
+                                            taken.name(),
+                                            Math.round(taken.stoodMicros() / 1000.0)));
                 });
     }
 
@@ -87,14 +95,16 @@ final class SnapshotRoutes {
                 RestoreOptions.named(body.textOrNull("name"))
                         .withPorts(MemberErrors.parse("ports", () -> PublishedPorts.parse(ports)));
         String snapshot = existing(exchange, exchange.path("snapshot"));
-        tasks.start(
+        tasks.startWithoutVm(
                 exchange,
                 "restore",
-                null,
-                progress ->
-                        Map.of(
-                                "vm",
-                                exchange.node().snapshots().restore(snapshot, options, progress)));
+                snapshot,
+                progress -> {
+                    String vm = exchange.node().snapshots().restore(snapshot, options, progress);
+                    return Outcome.done(
+                            Map.of("vm", vm),
+                            "restored snapshot %s as VM '%s'.".formatted(snapshot, vm));
+                });
     }
 
     private void fork(Exchange exchange) throws Problem, IOException, InterruptedException {
@@ -108,20 +118,32 @@ final class SnapshotRoutes {
                 exchange,
                 "fork",
                 vm,
-                progress -> Map.of("vms", exchange.node().snapshots().fork(vm, options, progress)));
+                progress -> {
+                    List<String> vms = exchange.node().snapshots().fork(vm, options, progress);
+                    return Outcome.done(
+                            Map.of("vms", vms), "created %s.".formatted(String.join(", ", vms)));
+                });
     }
 
     private void rollback(Exchange exchange) throws Problem, IOException, InterruptedException {
         String vm = exchange.node().resolve(exchange.path("vm")).key();
         JsonObject body = exchange.body();
         String name = body.requiredText("snapshot");
+        boolean fromOtherVm = body.flag("fromOtherVm");
         body.finish();
         String snapshot = existing(exchange, name);
         tasks.start(
                 exchange,
                 "rollback",
                 vm,
-                progress ->
-                        Map.of("vm", exchange.node().snapshots().rollback(snapshot, vm, progress)));
+                progress -> {
+                    String title =
+                            exchange.node()
+                                    .snapshots()
+                                    .rollback(snapshot, vm, progress, fromOtherVm);
+                    return Outcome.done(
+                            Map.of("vm", title),
+                            "rolled %s back to %s.".formatted(title, snapshot));
+                });
     }
 }

@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import org.eclipse.jetty.util.URIUtil;
 
 /** {@code /v1/images}, {@code /v1/networks} and {@code /v1/volumes}. */
 final class StoreRoutes {
@@ -65,12 +66,16 @@ final class StoreRoutes {
     }
 
     private void pull(Exchange exchange) throws Problem, IOException, InterruptedException {
-        ImageReference image = ImageReference.parse(exchange.body().requiredText("image"));
-        tasks.start(
+        String name = exchange.body().requiredText("image");
+        ImageReference image = ImageReference.parse(name);
+        tasks.startWithoutVm(
                 exchange,
                 "pull",
-                null,
-                progress -> json(exchange.node().images().pull(image, progress)));
+                name,
+                progress -> {
+                    ImageSummary pulled = exchange.node().images().pull(image, progress);
+                    return Outcome.done(json(pulled), "pulled %s.".formatted(pulled.name()));
+                });
     }
 
     private void removeImage(Exchange exchange) throws Problem, IOException {
@@ -116,13 +121,16 @@ final class StoreRoutes {
                         null);
         body.finish();
         NetworkInfo network = exchange.node().networks().create(request);
-        exchange.header("Location", "/v1/networks/" + network.name());
+        exchange.header("Location", "/v1/networks/" + URIUtil.encodePath(network.name()));
         exchange.json(201, network.json());
     }
 
     private void inspectNetwork(Exchange exchange) throws IOException {
         NetworkInfo network = exchange.node().networks().get(exchange.path("network"));
-        exchange.json(200, network.json(exchange.node().networks().members(network)));
+        Map<String, Object> members =
+                new LinkedHashMap<>(network.json(exchange.node().networks().members(network)));
+        members.put("users", exchange.node().networks().users(network.name()));
+        exchange.json(200, members);
     }
 
     private void removeNetwork(Exchange exchange) throws IOException {

@@ -83,6 +83,8 @@ final class VmJson {
         String limits = body.textOrNull("limits");
         Long cpus = body.numberOrNull("cpus");
         String memory = body.textOrNull("memory");
+        Long maxCpus = body.numberOrNull("maxCpus");
+        String maxMemory = body.textOrNull("maxMemory");
         String ha = body.textOrNull("ha");
         DeviceSet add = devices(body.objectOrNull("add"));
         DeviceSet remove = devices(body.objectOrNull("remove"));
@@ -95,14 +97,18 @@ final class VmJson {
                 name,
                 restart == null ? null : VmDefinitionJson.readRestart(restart),
                 cpus,
-                memory == null
-                        ? null
-                        : MemberErrors.parse("memory", () -> MemorySize.parse(memory)),
+                size("memory", memory),
                 limits,
                 ha == null ? null : PlacementSpec.Ha.parse(ha),
                 add,
                 remove,
-                storage);
+                storage,
+                maxCpus,
+                size("maxMemory", maxMemory));
+    }
+
+    private static @Nullable Long size(String member, @Nullable String text) {
+        return text == null ? null : MemberErrors.parse(member, () -> MemorySize.parse(text));
     }
 
     private static DeviceSet devices(@Nullable JsonObject given) {

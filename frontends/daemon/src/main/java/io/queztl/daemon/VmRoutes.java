@@ -77,6 +77,11 @@ final class VmRoutes {
         return exchange.node().inspect(vm).members(home);
     }
 
+    private Outcome done(Exchange exchange, String vm, String verb) {
+        Map<String, @Nullable Object> details = details(exchange, vm);
+        return Outcome.done(details, "%s VM '%s'.".formatted(verb, details.get("name")));
+    }
+
     // ---- creating, updating and deleting
 
     private void create(Exchange exchange) throws Problem, IOException, InterruptedException {
@@ -100,7 +105,7 @@ final class VmRoutes {
                     if (vm.isNew()) {
                         startOrRemove(exchange, vm.id(), progress);
                     }
-                    return details(exchange, vm.id());
+                    return done(exchange, vm.id(), "created and started");
                 });
     }
 
@@ -123,7 +128,11 @@ final class VmRoutes {
         String vm = exchange.node().resolve(exchange.path("vm")).key();
         VmUpdate change = VmJson.update(exchange.body());
         exchange.request().addIdleTimeoutListener(e -> false); // a disk may have to be copied
-        exchange.json(200, details(exchange, exchange.node().update(vm, change).key()));
+        try {
+            exchange.json(200, details(exchange, exchange.node().update(vm, change).key()));
+        } catch (CommandException e) {
+            throw MemberErrors.translate(e);
+        }
     }
 
     private void delete(Exchange exchange) throws Problem, IOException, InterruptedException {
@@ -160,7 +169,7 @@ final class VmRoutes {
                 id,
                 progress -> {
                     exchange.node().start(id, progress);
-                    return details(exchange, id);
+                    return done(exchange, id, "started");
                 });
     }
 
@@ -173,7 +182,12 @@ final class VmRoutes {
                 vm,
                 progress -> {
                     exchange.node().stop(vm, how);
-                    return exchange.node().find(vm) == null ? null : details(exchange, vm);
+                    return exchange.node().find(vm) == null
+                            ? Outcome.done(
+                                    null,
+                                    "stopped VM '%s', which is gone."
+                                            .formatted(progress.order().subject()))
+                            : done(exchange, vm, "stopped");
                 });
     }
 
@@ -187,7 +201,7 @@ final class VmRoutes {
                 progress -> {
                     exchange.node().stop(id, how);
                     exchange.node().start(id, progress);
-                    return details(exchange, id);
+                    return done(exchange, id, "restarted");
                 });
     }
 

@@ -55,6 +55,7 @@ final class WebFiles {
                     "terminal.js",
                     "tokens.js",
                     "volumes.js",
+                    "wording.js",
                     "xterm/addon-fit.mjs",
                     "xterm/xterm.css",
                     "xterm/xterm.mjs");

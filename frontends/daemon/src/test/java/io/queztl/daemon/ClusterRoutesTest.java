@@ -1,11 +1,17 @@
 package io.queztl.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.queztl.api.access.Role;
 import io.queztl.api.cluster.GroupPolicy;
 import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.spec.Guest;
+import io.queztl.api.task.TaskLog;
+import io.queztl.api.task.Warnings;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.node.LocalNode;
 import java.net.URI;
@@ -42,6 +48,7 @@ class ClusterRoutesTest {
     private final FakeCluster cluster = new FakeCluster();
     private final Server server = new Server();
     private final ServerConnector connector = new ServerConnector(server, 1, 1);
+    private final Tasks tasks = new Tasks(new Home(Map.of()));
     private String token = "";
 
     @BeforeEach
@@ -53,8 +60,7 @@ class ClusterRoutesTest {
         ConnectionGate.addTo(connector);
         server.addConnector(connector);
         server.setHandler(
-                Daemon.router(
-                        access, cluster.node(), local, new DaemonPart(), new Tasks(), server));
+                Daemon.router(access, cluster.node(), local, new DaemonPart(), tasks, server));
         server.start();
     }
 
@@ -129,27 +135,72 @@ class ClusterRoutesTest {
         await("progress")
                 .until(() -> get("/v1/tasks/1").contains("'phase':'pre-copy','sentBytes':10"));
         cluster.outcomes.add(true);
-        assertThat(get("/v1/tasks/1?wait=200")).contains("'state':'done'", "'downtimeMicros':7000");
+        assertThat(get("/v1/tasks/1?wait=200"))
+                .contains(
+                        "'state':'done'",
+                        "'downtimeMicros':7000",
+                        "'summary':'web migrated from b to a in 0.9 s");
         assertThat(cluster.calls)
                 .containsExactly(
                         "migrate 1234 a " + new MigrationOptions(false, true, 3, 9, List.of("v")));
     }
 
     @Test
-    void cancelledMigration_failsItsTask() throws Exception {
+    void cancelledMigration_cancelsItsTask() throws Exception {
         assertThat(send("POST", "/v1/vms/web/migrate", "")).startsWith("202");
         assertThat(send("POST", "/v1/vms/web/cancel-migration", "")).isEqualTo("204");
-        assertThat(get("/v1/tasks/1?wait=200")).contains("'state':'failed'", "was cancelled.");
+        assertThat(get("/v1/tasks/1?wait=200")).contains("'state':'cancelled'", "was cancelled.");
         assertThat(send("POST", "/v1/vms/web/cancel-migration?force=true", "")).isEqualTo("204");
         assertThat(cluster.calls)
                 .containsExactly("migrate 1234 null " + MigrationOptions.DEFAULT, "force web");
     }
 
     @Test
+    void checkedMigration_isNoMigration() throws Exception {
+        cluster.outcomes.add(true);
+        assertThat(send("POST", "/v1/vms/web/migrate?wait=200", "{'node':'a','check':true}"))
+                .contains("'kind':'check migration'", "'summary':'web can migrate to a.'");
+    }
+
+    @Test
+    void scheduledWork_retainsItsWarningsAndDisplacesNoOtherTask() throws Exception {
+        send("POST", "/v1/nodes/b/drain?wait=200", "");
+        for (int i = 0; i < 2 * Tasks.REMEMBERED_SCHEDULED; i++) {
+            tasks.run("backup", "web", "schedule s", _ -> "created one.");
+        }
+        TaskLog.Work failing =
+                progress -> {
+                    for (int i = 0; i < 100_000; i++) {
+                        Warnings.to(progress).accept("folder %d is left out".formatted(i));
+                        progress.accept("writing");
+                    }
+                    throw new CommandException(ErrorCode.HOST_FAILURE, "the disk is full.");
+                };
+        assertThatThrownBy(() -> tasks.run("backup", "db", "schedule s", failing))
+                .hasMessage("the disk is full.");
+
+        assertThat(tasks.of(Caller.LOCAL)).hasSize(1 + Tasks.REMEMBERED_SCHEDULED);
+        assertThat(tasks.of(new Caller("schedule s", Role.OPERATOR, "socket", null))).isEmpty();
+        assertThat(get("/v1/tasks/1")).contains("'kind':'drain'");
+        assertThat(get("/v1/tasks/" + tasks.of(Caller.LOCAL).getLast().id()))
+                .contains(
+                        "'state':'failed'",
+                        "'summary':'the disk is full.'",
+                        "'warnings':['folder 0 is left out.',",
+                        "further warnings are left out.']")
+                .hasSizeLessThan(50_000);
+    }
+
+    @Test
     void drain_namesTheVmsThatStay() throws Exception {
         assertThat(send("POST", "/v1/nodes/b/drain?wait=200", "{'postCopy':true}"))
                 .startsWith("200")
-                .contains("'failed':{'web':'it has a TAP interface.'}");
+                .contains(
+                        "'failed':{'web':'it has a TAP interface.'}",
+                        "'subject':'b'",
+                        "'state':'incomplete'",
+                        "'summary':'b is not empty: 0 migrated, 1 still there.'",
+                        "'warnings':['web stays on b: it has a TAP interface.']");
         assertThat(send("POST", "/v1/nodes/b/undrain", "")).isEqualTo("204");
         assertThat(cluster.calls).containsExactly("drain b true", "undrain b");
     }

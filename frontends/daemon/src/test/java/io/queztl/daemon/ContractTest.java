@@ -92,7 +92,8 @@ class ContractTest {
         LocalNode node = new LocalNode(new Home(Map.of("XDG_DATA_HOME", folder.toString())));
         Access access = Access.of(node.home());
         Router router =
-                Daemon.router(access, node, node, new DaemonPart(), new Tasks(), new Server());
+                Daemon.router(
+                        access, node, node, new DaemonPart(), new Tasks(node.home()), new Server());
         List<String> written = new ArrayList<>();
         try (InputStream in = Daemon.class.getResourceAsStream("openapi.json")) {
             String text =

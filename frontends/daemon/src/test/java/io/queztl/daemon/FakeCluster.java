@@ -20,6 +20,7 @@ import io.queztl.api.cluster.NodeInfo;
 import io.queztl.api.cluster.SettingInfo;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.ErrorDetail;
 import io.queztl.base.Secret;
 import io.queztl.base.json.RecordJson;
 import java.lang.reflect.Proxy;
@@ -172,7 +173,8 @@ final class FakeCluster implements MigrationService {
         calls.add("migrate %s %s %s".formatted(vm, node, options));
         progress.accept(new MigrationProgress("web", "pre-copy", 10, 30, 1, 0));
         if (!outcomes.take()) {
-            throw new CommandException(ErrorCode.CONFLICT, "the migration was cancelled.");
+            throw new CommandException(ErrorCode.CONFLICT, "the migration was cancelled.")
+                    .with(ErrorDetail.MIGRATION_CANCELLED);
         }
         return new MigrationResult("web", "b", node, true, 900, 7000, 40, 2, 0);
     }

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The contents of a snapshot.
  *
- * @param vm the name that the VM had
+ * @param vm the name that its VM has now, or else had then
  * @param queztl the version that took the snapshot; null if it is not recorded
  * @param piped whether the agent carries the streams of the guest's command
  * @param parent the snapshot that it holds the changes to, if that still exists
@@ -22,4 +22,9 @@ public record SnapshotDetails(
         boolean piped,
         VmSpec spec,
         @Nullable String parent,
-        SortedMap<String, Long> files) {}
+        SortedMap<String, Long> files) {
+    /** Returns a copy with another spec. */
+    public SnapshotDetails withSpec(VmSpec other) {
+        return new SnapshotDetails(name, vm, taken, queztl, piped, other, parent, files);
+    }
+}

@@ -6,13 +6,14 @@ import org.jspecify.annotations.Nullable;
 /**
  * A snapshot in a list.
  *
- * @param vm the name that the VM had; empty if the snapshot is damaged
+ * @param vm the name that its VM has now, or else had then; empty if the snapshot is damaged
  * @param taken the epoch if the snapshot is damaged
  * @param bytes the disk space of all its files
  * @param addedBytes the part of that space which no older snapshot shares
  * @param parent the snapshot that it holds the changes to, if that still exists
  * @param damaged why it cannot be used; null if it can
  * @param node the cluster member that stores it; null without a cluster
+ * @param vmId of its VM, which may have been deleted; null if that was transient, or is not known
  */
 public record SnapshotInfo(
         String name,
@@ -23,10 +24,11 @@ public record SnapshotInfo(
         long addedBytes,
         @Nullable String parent,
         @Nullable String damaged,
-        @Nullable String node) {
-    /** Returns a copy that names its node. */
-    public SnapshotInfo on(String other) {
+        @Nullable String node,
+        @Nullable String vmId) {
+    /** Returns a copy that names its node, and its VM as the cluster knows it. */
+    public SnapshotInfo on(String other, String vmName) {
         return new SnapshotInfo(
-                name, vm, taken, memoryBytes, bytes, addedBytes, parent, damaged, other);
+                name, vmName, taken, memoryBytes, bytes, addedBytes, parent, damaged, other, vmId);
     }
 }

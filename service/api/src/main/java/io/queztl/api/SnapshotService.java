@@ -64,10 +64,12 @@ public interface SnapshotService {
      * running VM is force stopped first. The VM keeps its id, name, ports and definition. After a
      * crash it has either all of its old disks or all of the snapshot's.
      *
+     * @param fromOtherVm true to accept a snapshot that was not taken of this VM
      * @return the VM's name
      * @throws CommandException if the snapshot is damaged, or has another guest or other devices;
      *     the VM is unchanged then
      */
-    String rollback(String snapshot, String vm, Consumer<String> progress)
+    String rollback(
+            String snapshot, String vm, Consumer<String> progress, @Nullable Boolean fromOtherVm)
             throws IOException, InterruptedException;
 }

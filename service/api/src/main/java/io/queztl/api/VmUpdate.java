@@ -14,6 +14,8 @@ import org.jspecify.annotations.Nullable;
  * @param add what the VM gets
  * @param remove what it loses, before that
  * @param storage {@code rbd:POOL}, to move the root disk of a stopped VM there
+ * @param maxCpus the vCPUs up to which a stopped VM can grow once it runs
+ * @param maxMemoryBytes likewise
  */
 public record VmUpdate(
         @Nullable String name,
@@ -24,7 +26,9 @@ public record VmUpdate(
         PlacementSpec.@Nullable Ha ha,
         DeviceSet add,
         DeviceSet remove,
-        @Nullable String storage) {
+        @Nullable String storage,
+        @Nullable Long maxCpus,
+        @Nullable Long maxMemoryBytes) {
     /** Changes nothing. */
     public static final VmUpdate NONE = new VmUpdate(null, null, null, null, null);
 
@@ -46,22 +50,66 @@ public record VmUpdate(
             @Nullable Long memoryBytes,
             @Nullable String limits,
             PlacementSpec.@Nullable Ha ha) {
-        this(name, restart, cpus, memoryBytes, limits, ha, DeviceSet.NONE, DeviceSet.NONE, null);
+        this(
+                name,
+                restart,
+                cpus,
+                memoryBytes,
+                limits,
+                ha,
+                DeviceSet.NONE,
+                DeviceSet.NONE,
+                null,
+                null,
+                null);
     }
 
     /** Returns a copy that also adds devices. */
     public VmUpdate adding(DeviceSet other) {
-        return new VmUpdate(name, restart, cpus, memoryBytes, limits, ha, other, remove, storage);
+        return new VmUpdate(
+                name,
+                restart,
+                cpus,
+                memoryBytes,
+                limits,
+                ha,
+                other,
+                remove,
+                storage,
+                maxCpus,
+                maxMemoryBytes);
     }
 
     /** Returns a copy that also removes devices. */
     public VmUpdate removing(DeviceSet other) {
-        return new VmUpdate(name, restart, cpus, memoryBytes, limits, ha, add, other, storage);
+        return new VmUpdate(
+                name,
+                restart,
+                cpus,
+                memoryBytes,
+                limits,
+                ha,
+                add,
+                other,
+                storage,
+                maxCpus,
+                maxMemoryBytes);
     }
 
     /** Returns a copy that also moves the root disk. */
     public VmUpdate withStorage(@Nullable String other) {
-        return new VmUpdate(name, restart, cpus, memoryBytes, limits, ha, add, remove, other);
+        return new VmUpdate(
+                name,
+                restart,
+                cpus,
+                memoryBytes,
+                limits,
+                ha,
+                add,
+                remove,
+                other,
+                maxCpus,
+                maxMemoryBytes);
     }
 
     /** Whether it adds or removes anything. */
@@ -71,27 +119,102 @@ public record VmUpdate(
 
     /** Returns a copy that also sets the failover mode. */
     public VmUpdate withHa(PlacementSpec.@Nullable Ha other) {
-        return new VmUpdate(name, restart, cpus, memoryBytes, limits, other, add, remove, storage);
+        return new VmUpdate(
+                name,
+                restart,
+                cpus,
+                memoryBytes,
+                limits,
+                other,
+                add,
+                remove,
+                storage,
+                maxCpus,
+                maxMemoryBytes);
     }
 
     /** Returns a copy that also renames the VM. */
     public VmUpdate withName(@Nullable String other) {
-        return new VmUpdate(other, restart, cpus, memoryBytes, limits, ha, add, remove, storage);
+        return new VmUpdate(
+                other,
+                restart,
+                cpus,
+                memoryBytes,
+                limits,
+                ha,
+                add,
+                remove,
+                storage,
+                maxCpus,
+                maxMemoryBytes);
     }
 
     /** Returns a copy that also sets the restart policy. */
     public VmUpdate withRestart(@Nullable Restart other) {
-        return new VmUpdate(name, other, cpus, memoryBytes, limits, ha, add, remove, storage);
+        return new VmUpdate(
+                name,
+                other,
+                cpus,
+                memoryBytes,
+                limits,
+                ha,
+                add,
+                remove,
+                storage,
+                maxCpus,
+                maxMemoryBytes);
     }
 
     /** Returns a copy that also sets vCPUs and memory. */
     public VmUpdate withSize(@Nullable Long otherCpus, @Nullable Long otherMemoryBytes) {
         return new VmUpdate(
-                name, restart, otherCpus, otherMemoryBytes, limits, ha, add, remove, storage);
+                name,
+                restart,
+                otherCpus,
+                otherMemoryBytes,
+                limits,
+                ha,
+                add,
+                remove,
+                storage,
+                maxCpus,
+                maxMemoryBytes);
+    }
+
+    /** Returns a copy that also sets the maximums. */
+    public VmUpdate withMaximum(@Nullable Long otherCpus, @Nullable Long otherMemoryBytes) {
+        return new VmUpdate(
+                name,
+                restart,
+                cpus,
+                memoryBytes,
+                limits,
+                ha,
+                add,
+                remove,
+                storage,
+                otherCpus,
+                otherMemoryBytes);
+    }
+
+    /** Whether it sets a maximum. */
+    public boolean changesMaximum() {
+        return maxCpus != null || maxMemoryBytes != null;
     }
 
     /** Returns a copy that also sets limits. */
     public VmUpdate withLimits(@Nullable String other) {
-        return new VmUpdate(name, restart, cpus, memoryBytes, other, ha, add, remove, storage);
+        return new VmUpdate(
+                name,
+                restart,
+                cpus,
+                memoryBytes,
+                other,
+                ha,
+                add,
+                remove,
+                storage,
+                maxCpus,
+                maxMemoryBytes);
     }
 }

@@ -9,8 +9,9 @@ import io.queztl.api.cluster.FailoverService;
 import io.queztl.api.cluster.Invitations;
 import io.queztl.api.cluster.MigrationService;
 import io.queztl.api.rpc.RpcServer;
+import io.queztl.api.task.TaskLog;
+import io.queztl.api.task.TaskService;
 import io.queztl.base.process.NodeLog;
-import io.queztl.cluster.backup.BackupPeer;
 import io.queztl.cluster.backup.Backups;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.ClusterPart;
@@ -77,10 +78,11 @@ public final class ClusterHost implements AutoCloseable {
     }
 
     private List<ClusterPart> build(Cluster cluster) {
-        cluster.peerServer().add(BackupPeer.class, backups.peer());
+
         Parts parts = Parts.of(cluster);
         joined = parts;
         List<ClusterPart> all = new ArrayList<>(parts.all());
+        all.add(backups.join(cluster));
         all.addAll(daemonParts.apply(cluster));
         return all;
     }
@@ -136,17 +138,20 @@ public final class ClusterHost implements AutoCloseable {
     /**
      * Resumes the node's membership without waiting for a quorum, and opens the private socket.
      *
-     * @param access is served there, too
+     * @param access is served there, too, and so is {@code tasks}
+     * @param scheduled lists the work of schedules
      */
-    public synchronized void start(AccessService access) throws IOException, InterruptedException {
+    public synchronized void start(AccessService access, TaskLog scheduled, TaskService tasks)
+            throws IOException, InterruptedException {
         members.resume();
         RpcServer server = new RpcServer(local.home());
         server.add(Node.class, node);
         server.add(Invitations.class, members.invitations());
         server.add(FailoverService.class, failovers());
         server.add(AccessService.class, access);
+        server.add(TaskService.class, tasks);
         listener = LocalListener.open(local.home(), server);
-        backups.start();
+        backups.start(scheduled);
     }
 
     /**

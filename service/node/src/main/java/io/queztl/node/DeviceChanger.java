@@ -2,27 +2,23 @@ package io.queztl.node;
 
 import io.queztl.api.VmUpdate;
 import io.queztl.api.control.Operation;
-import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
 import io.queztl.images.disk.ImageFormat;
-import io.queztl.images.disk.Images;
-import io.queztl.linux.DurableFiles;
 import io.queztl.linux.Reasons;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
-import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -89,7 +85,7 @@ final class DeviceChanger {
             lock.writeDescription(VmSpecJson.write(plan.spec(), home));
             for (DevicePlan.Step step : plan.steps()) {
                 if (step instanceof DevicePlan.Remove remove) {
-                    rescueCopy(remove.device(), plan.spec());
+                    new RemovedDisks(home, vm).rescue(remove, plan.spec());
                 }
             }
         }
@@ -111,7 +107,7 @@ final class DeviceChanger {
             switch (step) {
                 case DevicePlan.Remove remove -> {
                     detach(remove, guest);
-                    rescueCopy(remove.device(), plan.spec());
+                    new RemovedDisks(home, vm).rescue(remove, plan.spec());
                 }
                 case DevicePlan.Add add -> attach(add, guest);
             }
@@ -152,7 +148,14 @@ final class DeviceChanger {
                 add.device() instanceof DiskConfig disk
                         ? new Operation.DiskAttach(disk, add.mount())
                         : new Operation.InterfaceAttach(add.text());
-        int slot = node.call(vm.id(), request).slot();
+        int slot;
+        try {
+            slot = node.call(vm.id(), request).slot();
+        } catch (CommandException e) {
+            throw add.device() instanceof DiskConfig disk
+                    ? VolumeHolders.explain(home, vm.id(), List.of(disk), e)
+                    : e;
+        }
         try {
             guest.adopt(slot, add.device(), add.mount());
         } catch (CommandException e) {
@@ -182,33 +185,6 @@ final class DeviceChanger {
                 e.addSuppressed(gone);
             }
             throw e;
-        }
-    }
-
-    /**
-     * After a migration, the only current copy of a disk is in the VM's folder, where the next one
-     * would delete it.
-     */
-    private void rescueCopy(DeviceConfig removed, VmSpec after) throws IOException {
-        if (removed instanceof DiskConfig disk
-                && !disk.format().remote()
-                && after.devices(DiskConfig.class).stream()
-                        .noneMatch(other -> other.location().equals(disk.location()))) {
-            Path file = vm.metadata().folder().resolve(disk.location());
-            if (file.startsWith(vm.folder().resolve("attached")) && Files.exists(file)) {
-                Path folder =
-                        DurableFiles.createFolders(
-                                DataFolder.of(home).resolve("detached").resolve(vm.title()));
-                String name =
-                        disk.serial().matches("\\w[\\w.-]*")
-                                ? disk.serial()
-                                : String.valueOf(file.getFileName());
-                Path target = folder.resolve(name);
-                for (int number = 2; Files.exists(target); number++) {
-                    target = folder.resolve(number + "-" + name);
-                }
-                Images.place(file, target);
-            }
         }
     }
 }

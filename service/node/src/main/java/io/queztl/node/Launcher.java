@@ -7,6 +7,8 @@ import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.ImageOverrides;
 import io.queztl.api.spec.VmSpec;
+import io.queztl.api.spec.VmSpecBuilder;
+import io.queztl.api.spec.Volume;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
@@ -29,8 +31,12 @@ import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.TransientLogs;
 import io.queztl.store.vm.VmLock;
+import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.config.Membership;
+import io.queztl.vmm.config.NetConfig;
+import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -38,6 +44,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -161,12 +168,14 @@ public final class Launcher {
                 next.prepareWhenIdle(LaunchJson.write(example(request), home));
             }
             return name;
+        } catch (CommandException e) {
+            throw VolumeHolders.explain(home, id, vm.spec().devices(DiskConfig.class), e);
         }
     }
 
     /**
-     * Returns a request without its command, variables and labels: later runners inherit the
-     * standby runner's memory.
+     * Returns the request of a similar VM that has only the image, the size and the kinds of
+     * devices: later runners inherit the standby runner's memory.
      */
     static LaunchRequest example(LaunchRequest request) {
         VmSpec spec = request.vm().spec();
@@ -175,8 +184,23 @@ public final class Launcher {
         Guest plain =
                 Guest.Image.of(image.image(), List.of("true"), user, image.linux())
                         .pulled(image.pull());
-        VmDefinition vm = VmDefinition.of(spec.booting(plain));
-        return new LaunchRequest(vm, request.id(), request.log(), null, false, null);
+        List<Volume> volumes =
+                IntStream.range(0, spec.devices(ShareConfig.class).size())
+                        .mapToObj(n -> Volume.of(Path.of("/"), "/mnt/" + n, false))
+                        .toList();
+        VmSpecBuilder similar =
+                spec.toBuilder()
+                        .name(null)
+                        .guest(plain)
+                        .devices(Volume.shares(volumes))
+                        .mounts(Volume.paths(volumes));
+        if (!spec.devices(AgentConfig.class).isEmpty()) {
+            similar.agent();
+        }
+        if (!spec.devices(NetConfig.class).isEmpty()) {
+            similar.network(new Membership(Membership.DEFAULT, List.of(), null));
+        }
+        return LaunchRequest.foreground(VmDefinition.of(similar.build()), false);
     }
 
     private @Nullable StandbyRunner standbyFor(VmDefinition vm) {

@@ -80,16 +80,27 @@ final class LocalNetworks implements NetworkService {
         if (UnreadableVms.exist(vms.store(), home, "network")) {
             list().forEach(each -> names.add(each.name()));
         }
-        for (StoredVm vm : vms.store().list()) {
-            try {
-                VmSpecJson.read(vm.description(), home)
-                        .networks()
-                        .forEach(each -> names.add(each.network()));
-            } catch (CommandException e) {
-                // The VM has just been deleted, or is counted above.
-            }
-        }
+        vms.store().list().forEach(vm -> names.addAll(namedBy(vm)));
         return names;
+    }
+
+    private List<String> namedBy(StoredVm vm) {
+        try {
+            return VmSpecJson.read(vm.description(), home).networks().stream()
+                    .map(Membership::network)
+                    .toList();
+        } catch (CommandException e) {
+            return List.of(); // it has just been deleted, or is damaged
+        }
+    }
+
+    @Override
+    public List<String> users(String network) {
+        String name = get(network).name();
+        return vms.store().list().stream()
+                .filter(vm -> namedBy(vm).contains(name))
+                .map(StoredVm::title)
+                .toList();
     }
 
     @Override
@@ -102,11 +113,14 @@ final class LocalNetworks implements NetworkService {
     }
 
     @Override
-    public String remove(String network) {
+    public String remove(String network, @Nullable Boolean despiteStopped) {
         if (networks.removeDamaged(network)) {
             return network;
         }
         NetworkInfo found = get(network);
+        if (!Boolean.TRUE.equals(despiteStopped) && !found.equals(NetworkInfo.DEFAULT)) {
+            NetworkStore.checkUnused(found, users(found.name()));
+        }
         networks.remove(found);
         return found.name();
     }
@@ -168,7 +182,7 @@ final class LocalNetworks implements NetworkService {
             return false;
         }
         try (VmLock lock = VmLock.take(stored)) {
-            lock.describe(
+            lock.writeDescription(
                     VmSpecJson.write(
                             change.apply(VmSpecJson.read(stored.description(), home)), home));
         }

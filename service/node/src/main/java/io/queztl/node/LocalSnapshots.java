@@ -9,6 +9,7 @@ import io.queztl.api.control.Operation;
 import io.queztl.base.CommandException;
 import io.queztl.store.snapshot.SnapshotManifest;
 import io.queztl.store.snapshot.SnapshotStore;
+import io.queztl.store.vm.StoredVm;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -70,6 +71,7 @@ final class LocalSnapshots implements SnapshotService {
                                     0,
                                     null,
                                     e.getMessage(),
+                                    null,
                                     null));
                 }
             }
@@ -80,21 +82,29 @@ final class LocalSnapshots implements SnapshotService {
                         .thenComparingInt(Entry::files));
         Map<String, String> parents = store.parents();
         Set<Object> counted = new HashSet<>();
+        List<StoredVm> vms = usable.isEmpty() ? List.of() : node.store().unsorted();
         for (Entry entry : usable) {
+            StoredVm vm = vmOf(entry.manifest(), vms);
+            String id = vm == null ? entry.manifest().vmId() : vm.id();
             all.add(
                     new SnapshotInfo(
                             entry.name(),
-                            entry.manifest().vm(),
+                            vm == null ? entry.manifest().vm() : vm.title(),
                             entry.manifest().taken(),
                             entry.manifest().spec().memoryBytes(),
                             store.bytes(entry.name()),
                             store.bytes(entry.name(), counted),
                             parents.get(entry.name()),
                             null,
-                            null));
+                            null,
+                            "".equals(id) ? null : id));
         }
         all.sort(Comparator.comparing(SnapshotInfo::name));
         return all;
+    }
+
+    private static @Nullable StoredVm vmOf(SnapshotManifest manifest, List<StoredVm> vms) {
+        return vms.stream().filter(manifest::isOf).findAny().orElse(null);
     }
 
     @Override
@@ -103,7 +113,9 @@ final class LocalSnapshots implements SnapshotService {
         SnapshotManifest manifest = SnapshotManifest.read(store.folder(snapshot), node.home());
         return new SnapshotDetails(
                 snapshot,
-                manifest.vm(),
+                vmOf(manifest, node.store().unsorted()) instanceof StoredVm vm
+                        ? vm.title()
+                        : manifest.vm(),
                 manifest.taken(),
                 manifest.queztl(),
                 manifest.piped(),
@@ -131,8 +143,10 @@ final class LocalSnapshots implements SnapshotService {
     }
 
     @Override
-    public String rollback(String snapshot, String vm, Consumer<String> progress)
+    public String rollback(
+            String snapshot, String vm, Consumer<String> progress, @Nullable Boolean fromOtherVm)
             throws IOException, InterruptedException {
-        return new Rollback(node, store().folder(snapshot), vm).run(progress);
+        return new Rollback(node, store().folder(snapshot), vm)
+                .run(Boolean.TRUE.equals(fromOtherVm), progress);
     }
 }

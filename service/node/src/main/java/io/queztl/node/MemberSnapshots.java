@@ -68,9 +68,10 @@ final class MemberSnapshots implements SnapshotService {
     }
 
     @Override
-    public String rollback(String snapshot, String vm, Consumer<String> progress)
+    public String rollback(
+            String snapshot, String vm, Consumer<String> progress, @Nullable Boolean fromOtherVm)
             throws IOException, InterruptedException {
         return (local.presence(vm) == null ? cluster : holder(snapshot))
-                .rollback(snapshot, vm, progress);
+                .rollback(snapshot, vm, progress, fromOtherVm);
     }
 }

@@ -106,6 +106,9 @@ public final class NodeFacts implements HostFacts {
         if (DevicePlan.obstacle(stored, vm) instanceof String why) {
             reasons.put("changeDevices", why);
         }
+        if (Rollback.obstacle(home, vm.spec()) instanceof String why) {
+            reasons.put("rollBack", why);
+        }
         return reasons;
     }
 

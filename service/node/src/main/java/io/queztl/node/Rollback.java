@@ -11,6 +11,7 @@ import io.queztl.api.spec.SharedRoot;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
 import io.queztl.devices.net.user.PortForward;
 import io.queztl.guests.oci.ImageMetadata;
 import io.queztl.guests.oci.RootDisk;
@@ -31,6 +32,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Returns a persistent VM to the state of a snapshot. Everything that can be checked or prepared
@@ -56,8 +58,9 @@ final class Rollback {
     }
 
     /** Returns the VM's name. */
-    String run(Consumer<String> progress) throws IOException, InterruptedException {
-        check();
+    String run(boolean fromOtherVm, Consumer<String> progress)
+            throws IOException, InterruptedException {
+        check(fromOtherVm);
         try {
             VerifiedMachines.requireWhole(snapshot, node.home());
         } catch (VmException e) {
@@ -87,32 +90,20 @@ final class Rollback {
         }
         for (String disk : replaced) {
             progress.accept(
-                    "queztl: disk '%s' is left unchanged; from now on VM '%s' uses its own copy from the snapshot."
+                    "queztl: warning: disk '%s' is left unchanged; from now on VM '%s' uses its own copy from the snapshot."
                             .formatted(disk, vm.title()));
         }
         node.start(vm.id(), progress);
         return vm.title();
     }
 
-    private void check() {
-        if (SharedRoot.of(definition.spec()) != null) {
-            throw refused(vm.title(), "its root disk is on RBD; restore the snapshot as a new VM");
+    private void check(boolean fromOtherVm) {
+        if (obstacle(node.home(), definition.spec()) instanceof String why) {
+            throw refused(vm.title(), why + "; restore the snapshot as a new VM");
         }
         String mismatch = CloneSpec.mismatch(definition.spec(), manifest.spec());
         if (mismatch == null && hasAnotherImage()) {
             mismatch = "it has another version of the image";
-        }
-        for (DiskConfig disk : definition.spec().devices(DiskConfig.class)) {
-            if (!disk.readOnly() && DiskVolumes.name(disk, node.home()) instanceof String name) {
-                throw refused(
-                        vm.title(),
-                        "its disk volume '%s' is not rolled back with it; restore the snapshot as a new VM"
-                                .formatted(name));
-            }
-            if (!disk.readOnly() && disk.format() == ImageFormat.RBD) {
-                throw refused(
-                        vm.title(), "it writes a disk on RBD; restore the snapshot as a new VM");
-            }
         }
         if (mismatch != null) {
             throw refused(
@@ -120,11 +111,33 @@ final class Rollback {
                     "snapshot '%s' does not fit, because %s; restore it as a new VM"
                             .formatted(snapshot.getFileName(), mismatch));
         }
+        if (!fromOtherVm && !manifest.isOf(vm)) {
+            throw refused(
+                    vm.title(),
+                    "snapshot '%s' was taken of another VM, then named '%s'; to replace this VM's data by that VM's, add --from-other-vm"
+                            .formatted(snapshot.getFileName(), manifest.vm()));
+        }
         // The VM's present disks are about to be deleted, so the replacement must be intact.
         List<String> faults = SnapshotManifest.faults(snapshot, node.home());
         if (!faults.isEmpty()) {
             throw new CommandException(ErrorCode.BAD_IMAGE, faults.getFirst());
         }
+    }
+
+    /** Returns why a VM cannot be rolled back to any snapshot; null if it can. */
+    static @Nullable String obstacle(Home home, VmSpec spec) {
+        if (SharedRoot.of(spec) != null) {
+            return "its root disk is on RBD";
+        }
+        for (DiskConfig disk : spec.devices(DiskConfig.class)) {
+            if (!disk.readOnly() && DiskVolumes.name(disk, home) instanceof String name) {
+                return "its disk volume '%s' is not rolled back with it".formatted(name);
+            }
+            if (!disk.readOnly() && disk.format() == ImageFormat.RBD) {
+                return "it writes a disk on RBD";
+            }
+        }
+        return null;
     }
 
     /** A {@code --persist} disk stays the same when a newer image is pulled. */
@@ -140,9 +153,7 @@ final class Rollback {
 
     private RestoredState.Resume resume() {
         // A fork keeps its identity when it returns to a snapshot of its parent or of a sibling.
-        boolean foreign =
-                definition.labels().containsKey(ForkOptions.LABEL)
-                        && !manifest.vm().equals(vm.title());
+        boolean foreign = definition.labels().containsKey(ForkOptions.LABEL) && !manifest.isOf(vm);
         List<String> ports = new ArrayList<>();
         VmInfo info = node.get(vm.id());
         if (info.ports() != null) {

@@ -17,8 +17,6 @@ import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
 import io.queztl.store.vm.VmStore;
-import io.queztl.vmm.config.MemorySize;
-import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.config.VmException;
 import java.io.IOException;
 import java.util.Objects;
@@ -59,13 +57,19 @@ final class VmUpdater {
         if (name != null) {
             catalog.requireFree(name);
         }
+        if (stored != null && stored.running()) {
+            checkRunning(stored, change);
+        }
         if (stored != null && change.ha() != null) {
             endFailover(stored, change.ha());
         }
         if (stored != null && change.changesDevices()) {
             new DeviceChanger(node, stored).apply(change);
         }
-        if (change.cpus() != null || change.memoryBytes() != null || change.limits() != null) {
+        if (change.cpus() != null
+                || change.memoryBytes() != null
+                || change.limits() != null
+                || change.changesMaximum()) {
             if (stored == null || stored.running()) {
                 resizeRunning(key, change);
             } else {
@@ -94,8 +98,19 @@ final class VmUpdater {
                 change.restart() != null
                         || change.ha() != null
                         || change.changesDevices()
+                        || change.changesMaximum()
                         || change.name() != null && catalog.store().find(vm) != null;
         return !prefersPersistent && catalog.isTransient(vm) ? null : catalog.persistent(vm);
+    }
+
+    private void checkRunning(StoredVm vm, VmUpdate change) {
+        if (change.changesMaximum()) {
+            throw DevicePlan.refused(
+                    vm, "--max-cpus and --max-memory cannot change while it runs; stop it first");
+        }
+        if (change.memoryBytes() instanceof Long memory) {
+            Resizing.requireBootable(VmSpecJson.read(vm.description(), home), memory);
+        }
     }
 
     /** On a member the daemon changes the mode. This is for the VMs of a node that has left. */
@@ -126,24 +141,7 @@ final class VmUpdater {
 
     private void resizeStopped(StoredVm vm, VmUpdate change) {
         try (VmLock lock = VmLock.take(vm)) {
-            VmSpec spec = VmSpecJson.read(vm.description(), home);
-            long cpus = change.cpus() == null ? spec.cpus() : change.cpus();
-            long memory = change.memoryBytes() == null ? spec.memoryBytes() : change.memoryBytes();
-            if (cpus < 1 || cpus > VmConfig.MAX_CPUS) {
-                throw CommandException.usage(
-                        "a VM has 1 to %d vCPUs, not %d.".formatted(VmConfig.MAX_CPUS, cpus));
-            }
-            if (memory < VmConfig.LEAST_MEMORY) {
-                throw CommandException.usage(
-                        "%s of memory is too little for a guest; give it at least %s."
-                                .formatted(
-                                        MemorySize.format(memory),
-                                        MemorySize.format(VmConfig.LEAST_MEMORY)));
-            }
-            spec =
-                    spec.resized(
-                            change.cpus() == null ? null : (Integer) (int) cpus,
-                            change.memoryBytes());
+            VmSpec spec = Resizing.apply(VmSpecJson.read(vm.description(), home), change);
             if (change.limits() != null) {
                 spec = spec.with(spec.limits().parse(change.limits()));
             }

@@ -26,7 +26,7 @@ public final class WantedRecord {
             throws IOException, InterruptedException {
         if (!await(home, vm, true)) {
             progress.accept(
-                    "queztl: the cluster has not recorded the start yet; until it has, the VM does not fail over.");
+                    "queztl: warning: the cluster has not recorded the start yet; until it has, the VM does not fail over.");
         }
     }
 

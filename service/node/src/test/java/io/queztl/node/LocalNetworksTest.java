@@ -123,7 +123,10 @@ class LocalNetworksTest {
                         new AgentConfig(), NetConfig.named("a").in(List.of(in("a"), in("b"))));
         assertThat(networks.referenced()).containsExactlyInAnyOrder("a", "b");
         assertThat(networks.unused()).containsExactly(networks.get("c"));
-        assertThat(networks.remove(networks.get("a").id())).isEqualTo("a");
+        assertThat(networks.users("a")).containsExactly(vm.title());
+        assertThatThrownBy(() -> networks.remove("a"))
+                .hasMessageContaining("in use by " + vm.title());
+        assertThat(networks.remove(networks.get("a").id(), true)).isEqualTo("a");
         networks.disconnect(vm.id(), "a");
         assertThat(networks.referenced()).containsExactly("b");
         assertThatThrownBy(() -> networks.disconnect(vm.id(), "a"))

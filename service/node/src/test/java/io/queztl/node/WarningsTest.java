@@ -80,11 +80,10 @@ class WarningsTest {
     void recordsThatTheLockCannotWrite_areWarnings() throws Exception {
         StoredVm vm = create("web");
         try (VmLock lock = VmLock.take(vm)) {
-            for (String file : List.of("vm.json", "run.json", "health.json", "spec.json")) {
+            for (String file : List.of("vm.json", "run.json", "health.json")) {
                 block(vm.folder().resolve(file));
             }
             lock.suppressRestart();
-            lock.describe("{}");
             lock.health(Health.UNKNOWN);
             lock.ended(0, "stopped", false);
         }
@@ -93,7 +92,6 @@ class WarningsTest {
                 .extracting(each -> each.split(": ", -1)[1])
                 .containsExactly(
                         "cannot record the stop",
-                        "cannot record a change",
                         "cannot record its health",
                         "cannot record its end");
     }

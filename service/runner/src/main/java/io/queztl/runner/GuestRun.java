@@ -40,6 +40,7 @@ import io.queztl.runner.cpu.LockupReport;
 import io.queztl.runner.cpu.MemoryGuard;
 import io.queztl.runner.cpu.SelectedAccelerator;
 import io.queztl.runner.cpu.TranslationCache;
+import io.queztl.runner.journal.DiskJournal;
 import io.queztl.runner.migration.IncomingMigration;
 import io.queztl.runner.migration.MigrationControl;
 import io.queztl.runner.migration.SourceVm;
@@ -86,6 +87,7 @@ final class GuestRun {
     private final MemoryPromise promise;
     private final VolumeLocks volumes;
     private final RunListener listener;
+    private final DiskJournal journal;
     private final @Nullable PrebootedGuest prebooted;
 
     /** Completes when the guest has received its command or settings. */
@@ -134,7 +136,9 @@ final class GuestRun {
             MemoryPromise promise,
             VolumeLocks volumes,
             RunListener listener,
-            @Nullable IncomingMigration incoming) {
+            @Nullable IncomingMigration incoming,
+            DiskJournal journal) {
+        this.journal = journal;
         this.incoming = incoming;
         this.context = context;
         this.built = built;
@@ -201,7 +205,7 @@ final class GuestRun {
                 vm.migration().countDowntime(incoming.setup().clockOffsetNanos());
             }
             followAtReboot(incoming.setup().size());
-            incoming.run(vm, socket);
+            incoming.run(vm, socket, journal);
         }
         Thread memory =
                 IdleMemory.watch(
@@ -508,7 +512,8 @@ final class GuestRun {
                         snapshots,
                         init,
                         lastingAgent != null,
-                        listener.parent());
+                        listener.parent(),
+                        journal);
         migrations =
                 new MigrationControl(
                         source, service, incoming == null ? announced : incoming.arrived());

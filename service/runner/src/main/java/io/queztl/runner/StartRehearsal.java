@@ -35,11 +35,7 @@ import io.queztl.store.vm.VmLock;
 import io.queztl.store.vm.VmMetadata;
 import io.queztl.store.vm.VmStore;
 import io.queztl.vmm.builder.Outcome;
-import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.DeviceConfig;
-import io.queztl.vmm.config.DiskConfig;
-import io.queztl.vmm.config.Membership;
-import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.ShareConfig;
 import io.queztl.vmm.config.VmConfig;
 import java.io.IOException;
@@ -184,7 +180,7 @@ final class StartRehearsal {
         }
     }
 
-    /** Returns a similar VM that has no ports, and no files or volumes of the user. */
+    /** Completes an example, which has no ports, and no files or volumes of the user. */
     private static VmSpec harmless(VmSpec spec, Guest.Image image, Path scratch) {
         VmSpecBuilder plain =
                 spec.toBuilder()
@@ -201,20 +197,12 @@ final class StartRehearsal {
                                         "0".repeat(12),
                                         false,
                                         image.linux()));
-        List<DeviceConfig> shares = new ArrayList<>();
-        Map<String, String> mounts = new HashMap<>(spec.mounts());
-        spec.devices(DiskConfig.class).forEach(disk -> mounts.remove(disk.serial()));
-        for (ShareConfig share : spec.devices(ShareConfig.class)) {
-            shares.add(new ShareConfig(scratch, share.tag(), false));
-        }
-        plain.devices(shares).mounts(mounts);
-        if (!spec.devices(AgentConfig.class).isEmpty()) {
-            plain.agent();
-        }
-        if (!spec.devices(NetConfig.class).isEmpty()) {
-            plain.network(new Membership(Membership.DEFAULT, List.of(), null));
-        }
-        return plain.build();
+        List<DeviceConfig> devices = new ArrayList<>(spec.devices());
+        devices.replaceAll(each ->
+                each instanceof ShareConfig share
+                        ? new ShareConfig(scratch, share.tag(), false)
+                        : each);
+        return plain.devices(devices).build();
     }
 
     /** The VM has a runtime folder of its own, so that no command and no other VM finds it. */

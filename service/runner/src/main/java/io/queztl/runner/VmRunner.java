@@ -19,6 +19,7 @@ import io.queztl.runner.control.ControlSocket;
 import io.queztl.runner.control.DiskReports;
 import io.queztl.runner.control.PortReports;
 import io.queztl.runner.cpu.AcceleratorPolicy;
+import io.queztl.runner.journal.DiskJournal;
 import io.queztl.runner.lease.LeaseWatch;
 import io.queztl.runner.migration.IncomingMigration;
 import io.queztl.runner.start.BootCacheSource;
@@ -32,11 +33,13 @@ import io.queztl.runner.start.StandbySource;
 import io.queztl.runner.start.StartContext;
 import io.queztl.runner.start.VmSource;
 import io.queztl.store.cluster.LeaseCheck;
+import io.queztl.store.cluster.LeaseFile;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
 import io.queztl.store.volume.VolumeLocks;
+import io.queztl.vmm.builder.Outcome;
 import io.queztl.vmm.builder.VirtualMachine;
 import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
@@ -223,31 +226,48 @@ public final class VmRunner {
         VmSpec spec = context.spec();
         HostIo io = context.stdio().io();
         GuestRun guest = null;
-        try (VirtualMachine vm = built.vm()) {
-            if (lock != null && lease != null) {
-                LeaseWatch.start(lock.vm(), lease, vm, io.err());
+        DiskJournal journal = new DiskJournal(built.vm());
+        boolean migrated;
+        int status;
+        try {
+            try (VirtualMachine vm = built.vm()) {
+                if (lock != null && lease != null) {
+                    LeaseWatch.start(lock.vm(), lease, vm, io.err());
+                    if (listener.isDetached()
+                            && StoredDefinition.placement(lock.vm()).isSynchronous()
+                            && LeaseFile.of(home).mirrors()) {
+                        journal.require(lock.vm());
+                    }
+                }
+                vm.limit(spec.limits());
+                vm.peripherals().onRefused(line -> io.err().println("queztl: " + line + "."));
+                if (incoming == null) {
+                    PortReports.printChosen(built.config(), vm, io.err());
+                }
+                if (endsRehearsal instanceof BooleanSupplier due) {
+                    Thread.ofPlatform()
+                            .daemon()
+                            .name("queztl-rehearsal")
+                            .start(() -> stopWhen(due, vm));
+                }
+                guest =
+                        new GuestRun(
+                                context, built, socket, memory, volumes, listener, incoming,
+                                journal);
+                disks.watch(vm.peripherals().disks(), spec.patience(), guest.keepsData(), io);
+                if (dryRun) {
+                    guest.stopAtOnce();
+                }
+                Ending ending = guest.awaitEnd(resolveHealthCheck(), !rehearsal);
+                status = exitStatus.applyAsInt(ending);
+                migrated = ending.outcome() instanceof Outcome.Migrated;
+                guest.finish(ending, status);
+                if (AotTraining.isRecording()) {
+                    AotTraining.complete(context, built);
+                }
             }
-            vm.limit(spec.limits());
-            vm.peripherals().onRefused(line -> io.err().println("queztl: " + line + "."));
-            if (incoming == null) {
-                PortReports.printChosen(built.config(), vm, io.err());
-            }
-            if (endsRehearsal instanceof BooleanSupplier due) {
-                Thread.ofPlatform()
-                        .daemon()
-                        .name("queztl-rehearsal")
-                        .start(() -> stopWhen(due, vm));
-            }
-            guest = new GuestRun(context, built, socket, memory, volumes, listener, incoming);
-            disks.watch(vm.peripherals().disks(), spec.patience(), guest.keepsData(), io);
-            if (dryRun) {
-                guest.stopAtOnce();
-            }
-            Ending ending = guest.awaitEnd(resolveHealthCheck(), !rehearsal);
-            int status = exitStatus.applyAsInt(ending);
-            guest.finish(ending, status);
-            if (AotTraining.isRecording()) {
-                AotTraining.complete(context, built);
+            if (lock != null && !migrated) {
+                journal.recordEnd(lock.vm());
             }
             return status;
         } finally {

@@ -6,7 +6,9 @@ import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 
 /**
@@ -69,7 +71,13 @@ public final class AccessRules {
      */
     public static final int ON_REQUEST = 8192;
 
+    /** Have the helper check a VM's description, and write it. */
+    public static final int DESCRIBE = 1 << 20;
+
     private static final int KERNEL = 4096, CONTROL = 16384, FOLLOW = 32768;
+
+    /** In place of a path, which begins with a slash. */
+    private static final String NOTE = "note";
 
     private final ByteArrayOutputStream encoded = new ByteArrayOutputStream(8192);
     private final Map<Path, Path> resolved = new HashMap<>();
@@ -122,6 +130,23 @@ public final class AccessRules {
      */
     public AccessRules controlledAt(Path address) {
         return add(CONTROL, bytes(address), "");
+    }
+
+    /** Adds a text for the helper, which the broker ignores. */
+    public AccessRules note(String text) {
+        return add(0, NOTE.getBytes(StandardCharsets.US_ASCII), text);
+    }
+
+    /** Returns the {@link #note}s in encoded rules. */
+    public static List<String> notes(byte[] rules) {
+        String[] texts = new String(rules, StandardCharsets.UTF_8).split("\0", -1);
+        List<String> notes = new ArrayList<>();
+        for (int at = 0; at + 2 < texts.length; at += 3) {
+            if (texts[at + 1].equals(NOTE)) {
+                notes.add(texts[at + 2]);
+            }
+        }
+        return notes;
     }
 
     /** Returns the rules as the broker reads them. */

@@ -72,7 +72,7 @@ public final class ArgumentFilter {
     }
 
     /** Also refuses what the broker does instead. With {@code scoped}, Landlock governs signals. */
-    static void installWithBroker(boolean anyAttributes, boolean scoped) {
+    static void installWithBroker(boolean scoped) {
         FilterRules rules = common();
         for (int family : FAMILIES) {
             rules.when(FilterRules.ALLOW, call(SOCKET), argument(0, family));
@@ -84,9 +84,7 @@ public final class ArgumentFilter {
                 new Is(FilterRules.argument(1), SOCKET_TYPE, SOCK_STREAM));
         refuse(rules, EACCES, SOCKET, SOCKETPAIR);
         refuse(rules, EACCES, OWNERS);
-        if (!anyAttributes) {
-            refuse(rules, EACCES, ATTRIBUTES);
-        }
+        refuse(rules, EACCES, ATTRIBUTES);
         if (!scoped) {
             for (int number : SIGNALS) {
                 rules.when(FilterRules.ALLOW, call(number), argument(0, (int) OwnProcess.pid()));

@@ -7,6 +7,7 @@ import java.io.OutputStream;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -116,6 +117,30 @@ public final class Broker {
         }
     }
 
+    /**
+     * Has a helper replace a VM's description. The broker ends that helper after a minute.
+     *
+     * @return the helper's answer; empty if there is none
+     */
+    public String describe(Path file, String text) throws IOException {
+        try (Arena local = Arena.ofConfined();
+                Memfd content = Memfd.create("queztl-description", 0)) {
+            try (OutputStream out = new FileOutputStream(ConfineLibrary.path(content))) {
+                out.write(text.getBytes(StandardCharsets.UTF_8));
+            }
+            long output =
+                    library.function("queztl_describe", true, local)
+                            .call(
+                                    local.allocateFrom(file.toString()).address(),
+                                    content.descriptor());
+            try (DescriptorSocket socket = DescriptorSocket.of((int) output)) {
+                return socket.receive() instanceof DescriptorSocket.Message answer
+                        ? new String(answer.bytes(), StandardCharsets.UTF_8)
+                        : "";
+            }
+        }
+    }
+
     /** Returns the version of the kernel's Landlock; 0 if it has none, or is not for x86-64. */
     public static int landlockAbi() {
         if (!System.getProperty("os.arch", "").equals("amd64")) {
@@ -132,18 +157,16 @@ public final class Broker {
      * Confines all threads for good. The {@link SystemCallFilter} must be installed.
      *
      * @param abi the version of Landlock to use
-     * @param anyAttributes leaves modes, times and extended attributes of all files changeable,
-     *     which is faster than the broker
      * @return how many threads stay free: before {@link #ALL_THREADS_ABI}, those that block signals
      * @throws LinuxException if the host forbids a step
      */
-    public int confine(AccessRules rules, int abi, boolean anyAttributes) {
+    public int confine(AccessRules rules, int abi) {
         boolean atOnce = abi >= ALL_THREADS_ABI;
         try (Arena local = Arena.ofConfined()) {
             MemorySegment bytes = local.allocateFrom(ValueLayout.JAVA_BYTE, rules.encode());
             begin.call("giving the broker its rules", bytes.address(), bytes.byteSize());
             LibcFunction.onRefusal(this);
-            ArgumentFilter.installWithBroker(anyAttributes, atOnce);
+            ArgumentFilter.installWithBroker(atOnce);
             return (int)
                     restrict.call("Landlock", bytes.address(), bytes.byteSize(), atOnce ? 1 : 0);
         }

@@ -47,6 +47,11 @@ public final class DescriptorSocket implements AutoCloseable {
         this.descriptor = descriptor;
     }
 
+    /** Takes over an open socket. */
+    public static DescriptorSocket of(int descriptor) {
+        return new DescriptorSocket(descriptor);
+    }
+
     /**
      * A received message.
      *

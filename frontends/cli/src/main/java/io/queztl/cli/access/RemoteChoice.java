@@ -28,7 +28,7 @@ public record RemoteChoice(@Nullable String remote, List<String> arguments) {
     private static final String SUPPORTED =
             "run|ps|stop|exec|shell|cp|logs|console|screenshot|start|restart|rm|rename|migrate"
                     + "|wait|restore|fork|pause|resume|shutdown|update|balloon|top|stats|inspect|events"
-                    + "|audit|disk resize|(group|backup|network|volume|token|appliance)( .*)?"
+                    + "|audit|tasks|disk resize|(group|backup|network|volume|token|appliance)( .*)?"
                     + "|snapshot( (ls|inspect|rm|export|import))?|image( (pull|push|tag|ls|rm))?"
                     + "|cluster( (init|token|join|status|config|label|drain|failover|shutdown|leave|recover))?";
 

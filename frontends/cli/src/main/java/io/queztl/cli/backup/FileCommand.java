@@ -2,7 +2,7 @@ package io.queztl.cli.backup;
 
 import io.queztl.api.backup.BackupFile;
 import io.queztl.api.backup.BackupPath;
-import io.queztl.api.control.ExecFrames;
+import io.queztl.api.control.StreamOutput;
 import io.queztl.api.control.VmStream;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
@@ -18,8 +18,6 @@ import io.queztl.runner.ExitStatus;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.io.PrintStream;
-import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -159,55 +157,13 @@ abstract class FileCommand extends BackupCommands.OnPlace {
             String parent = String.valueOf(file.getParent());
             try (HostFolder folder = HostFolder.open(parent.getBytes(StandardCharsets.UTF_8));
                     VmStream archive = backups().extract(wanted, place())) {
-                InputStream in = new Frames(archive, io.err());
+                InputStream in = new StreamOutput(archive, io.err());
                 new TarExtractor(folder, top, draft).unpack(in);
                 in.transferTo(OutputStream.nullOutputStream());
                 Files.move(file.resolveSibling(draft), file);
             } finally {
                 FileTrees.deleteQuietly(file.resolveSibling(draft));
             }
-        }
-    }
-
-    /** The output of a stream; its warnings are printed. */
-    private static final class Frames extends InputStream {
-        private final VmStream stream;
-        private final PrintStream err;
-        private ByteBuffer data = ByteBuffer.allocate(0);
-
-        Frames(VmStream stream, PrintStream err) {
-            this.stream = stream;
-            this.err = err;
-        }
-
-        private boolean fill() throws IOException {
-            while (!data.hasRemaining()) {
-                ExecFrames.Frame frame = stream.read();
-                if (frame == null) {
-                    return false;
-                }
-                if (frame.kind() == ExecFrames.ERROR) {
-                    err.writeBytes(frame.data());
-                } else {
-                    data = ByteBuffer.wrap(frame.data());
-                }
-            }
-            return true;
-        }
-
-        @Override
-        public int read() throws IOException {
-            return fill() ? Byte.toUnsignedInt(data.get()) : -1;
-        }
-
-        @Override
-        public int read(byte[] bytes, int start, int length) throws IOException {
-            if (length > 0 && !fill()) {
-                return -1;
-            }
-            int count = Math.min(length, data.remaining());
-            data.get(bytes, start, count);
-            return count;
         }
     }
 }

@@ -39,13 +39,14 @@ final class RestoreCommand extends BackupCommands.OnPlace {
     @Option(
             names = "--name",
             paramLabel = "NAME",
-            description = "another name; beside its original, the VM has no ports and aliases")
+            description = "another name; beside its original, the VM is a copy as with --suffix")
     private @Nullable String name;
 
     @Option(
             names = "--suffix",
             paramLabel = "TEXT",
-            description = "make copies with volumes and networks of their own, and without ports")
+            description =
+                    "make copies with volumes, folders and networks of their own, and without ports")
     private @Nullable String suffix;
 
     @Option(
@@ -53,8 +54,17 @@ final class RestoreCommand extends BackupCommands.OnPlace {
             description = "use the volumes that exist as they are, instead of restoring them")
     private boolean useVolumes;
 
-    @Option(names = "--start", description = "start the VMs, in the order of their Compose file")
+    @Option(
+            names = "--start",
+            description =
+                    "start the VM; of several, those that were running, in the order of their Compose file")
     private boolean start;
+
+    @Option(
+            names = "--host-access",
+            description =
+                    "allow VMs that use folders, sockets or devices of this host; only for backups that you trust")
+    private boolean hostAccess;
 
     @Option(names = "--volume", paramLabel = "VOLUME", description = "only this volume, and no VM")
     private @Nullable String volume;
@@ -74,7 +84,8 @@ final class RestoreCommand extends BackupCommands.OnPlace {
                         name,
                         suffix,
                         useVolumes,
-                        start);
+                        start,
+                        hostAccess);
         Consumer<String> progress = io.err()::println;
         if (backups.size() != 1 || !request.equals(RestoreRequest.of(backups.getFirst(), name))) {
             if (volume != null) {

@@ -24,12 +24,14 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "schedule",
         description = {
-            "Has the daemons back VMs up, now and then regularly; also VMs that come later.",
-            "It replaces the schedule for the same VMs and place. Without arguments, lists the schedules and their last results."
+            "Has the daemons back VMs up, now and then regularly.",
+            "It changes no other schedule, and its --keep options delete only its own backups. Without arguments, lists the schedules and their last results."
         },
         mixinStandardHelpOptions = true)
 final class ScheduleCommand extends BackupCommand {
-    @Parameters(paramLabel = "VM", description = "persistent VMs, and later ones of these names")
+    @Parameters(
+            paramLabel = "VM",
+            description = "persistent VMs; the schedule follows them through a rename")
     private List<String> vms = new ArrayList<>();
 
     @Mixin private LabelOptions choice = new LabelOptions();
@@ -51,11 +53,17 @@ final class ScheduleCommand extends BackupCommand {
     @Option(
             names = "--verify-every",
             paramLabel = "DURATION",
-            description = "the time between two verifications of the VMs' backups; 0s for none")
+            description =
+                    "the time between two verifications of the VMs' backups (default: 168h); 0s for none")
     private @Nullable String verifyEvery;
 
     @Option(names = "--name", paramLabel = "NAME", description = "the schedule's name")
     private @Nullable String name;
+
+    @Option(
+            names = "--replace",
+            description = "change the schedule of --name, or else that for the same VMs and place")
+    private boolean replace;
 
     @Option(
             names = "--off",
@@ -72,7 +80,7 @@ final class ScheduleCommand extends BackupCommand {
     @Override
     public Integer call() throws InterruptedException {
         boolean selects = !vms.isEmpty() || !choice.isEmpty() || cluster;
-        boolean bare = every == null && verifyEvery == null && keep.given() == null;
+        boolean bare = every == null && verifyEvery == null && keep.given() == null && !replace;
         boolean removes = off && bare && !json;
         BackupPlace place = to == null ? null : BackupPlace.parse(to, home);
         if (!selects && bare && !off && place == null && name == null) {
@@ -92,7 +100,8 @@ final class ScheduleCommand extends BackupCommand {
                                     keep.given(),
                                     verifyEvery == null
                                             ? null
-                                            : seconds("--verify-every", verifyEvery)),
+                                            : seconds("--verify-every", verifyEvery),
+                                    replace),
                             io.err()::println);
         } else {
             throw CommandException.usage(

@@ -18,7 +18,7 @@ import picocli.CommandLine.Parameters;
         name = "failover",
         description = {
             "Moves a VM to another node without the help of its own, which is lost or damaged.",
-            "A VM with --ha loses what it wrote to local disks after its last checkpoint. One without --ha must have all its disks in Ceph, and arrives stopped."
+            "A VM with --ha keeps its flushed writes if the nodes that have them answer; otherwise the command says what is lost. One without --ha must have all its disks in Ceph, and arrives stopped."
         },
         mixinStandardHelpOptions = true)
 final class FailoverCommand implements Callable<Integer> {

@@ -60,6 +60,7 @@ public final class CommandList {
               remote     add another host, for 'queztl --remote NAME COMMAND'
               token      create and revoke tokens with roles
               audit      show who changed what, and what was refused
+              tasks      show the results of schedules, the web console and REST
             Clusters and appliances:
               cluster    form a cluster; list, configure, drain and remove its nodes
               migrate    move a running or stopped VM to another node

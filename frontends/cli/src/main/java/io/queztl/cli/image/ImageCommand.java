@@ -385,7 +385,7 @@ public final class ImageCommand extends CommandGroup {
             name = "serve",
             description = {
                 "Exports an image over NBD until it is interrupted.",
-                "There is no authentication: any client that can connect has access to the disk.",
+                "Only your own programs and those of root can connect.",
             },
             mixinStandardHelpOptions = true)
     int serve(
@@ -409,6 +409,8 @@ public final class ImageCommand extends CommandGroup {
                             defaultValue = "10809",
                             description = "TCP port on the loopback address")
                     int port,
+            @Option(names = "--any-user", description = "let all local users connect to the port")
+                    boolean anyUser,
             @Option(names = "--json", description = "print the address as JSON") boolean json) {
         if (port < 0 || port > 65535) {
             throw new CommandException(
@@ -423,6 +425,9 @@ public final class ImageCommand extends CommandGroup {
             ImageOptions options = new ImageOptions(readOnly, backing);
             try (DiskImage image = Images.open(path, format(path, format), options);
                     NbdServer server = new NbdServer(image, export, address)) {
+                if (anyUser) {
+                    server.admitAnyUser();
+                }
                 print(json, new LinkedHashMap<>(Map.of("listening", server.address())));
                 Thread end = new Thread(() -> end(image, socket), "queztl-nbd-end");
                 Runtime.getRuntime().addShutdownHook(end);

@@ -73,7 +73,7 @@ public final class DrainCommand implements Callable<Integer> {
         if (json) {
             io.lines().println(Json.write(RpcJson.of(home).write(result)));
         } else {
-            result.migrated().forEach(each -> io.lines().println(ProgressView.summary(each)));
+            result.migrated().forEach(each -> io.lines().println(each.summary(false)));
             new TreeMap<>(result.moved())
                     .forEach((what, target) ->
                             io.lines()
@@ -81,20 +81,8 @@ public final class DrainCommand implements Callable<Integer> {
                                             "%s moved from %s to %s"
                                                     .formatted(what, node, target)));
         }
-        result.migrated().forEach(each -> ProgressView.warn(io, each));
-        new TreeMap<>(result.failed())
-                .forEach((vm, reason) ->
-                        io.err().printf("queztl: %s stays on %s: %s%n", vm, node, reason));
-        new TreeMap<>(result.left())
-                .forEach((what, reason) ->
-                        io.err()
-                                .printf(
-                                        "queztl: warning: %s stays on %s: %s%n",
-                                        what, node, reason));
-        if (result.anchoredConnections() > 0) {
-            io.err().println(ProgressView.anchored(node, result.anchoredConnections()));
-        }
-        if (!result.failed().isEmpty()) {
+        result.warn(node, io.err()::println);
+        if (!result.isComplete()) {
             return ErrorCode.CONFLICT.exitStatus();
         }
         if (!json) {

@@ -11,7 +11,6 @@ import io.queztl.base.process.HostIo;
 import io.queztl.node.Nodes;
 import io.queztl.runner.ExitStatus;
 import java.io.IOException;
-import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -110,22 +109,9 @@ public final class MigrateCommand implements Callable<Integer> {
     private void print(MigrationResult result) {
         if (json) {
             io.lines().println(Json.write(RpcJson.of(home).write(result)));
-        } else if (check) {
-            io.lines()
-                    .println(
-                            "%s can migrate to %s"
-                                    .formatted(
-                                            result.vm(),
-                                            Objects.requireNonNullElse(
-                                                    result.target(), "a new process")));
         } else {
-            io.lines().println(ProgressView.summary(result));
+            io.lines().println(result.summary(check));
         }
-        ProgressView.warn(io, result);
-        if (result.anchoredConnections() > 0
-                && result.source() != null
-                && !result.source().equals(result.target())) {
-            io.err().println(ProgressView.anchored(result.source(), result.anchoredConnections()));
-        }
+        result.warn(io.err()::println);
     }
 }

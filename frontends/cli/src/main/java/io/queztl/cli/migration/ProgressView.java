@@ -1,7 +1,6 @@
 package io.queztl.cli.migration;
 
 import io.queztl.api.cluster.MigrationProgress;
-import io.queztl.api.cluster.MigrationResult;
 import io.queztl.base.process.HostIo;
 import io.queztl.linux.Terminal;
 import java.io.PrintStream;
@@ -66,34 +65,6 @@ final class ProgressView implements Consumer<MigrationProgress>, AutoCloseable {
         return String.format(Locale.ROOT, "%.1f MiB", bytes / MIB);
     }
 
-    /** Returns the line for a completed migration. */
-    static String summary(MigrationResult result) {
-        boolean moved = result.target() != null && !result.target().equals(result.source());
-        return String.format(
-                Locale.ROOT,
-                "%s migrated %s in %.1f s: %s sent, %s",
-                result.vm(),
-                moved
-                        ? "from %s to %s".formatted(result.source(), result.target())
-                        : "to a new process",
-                result.totalMillis() / 1000.0,
-                size(result.sentBytes()),
-                result.live()
-                        ? String.format(
-                                Locale.ROOT, "downtime %.1f ms", result.downtimeMicros() / 1000.0)
-                        : "not running");
-    }
-
-    /** Returns the notice about connections that end with a node. */
-    static String anchored(String node, int connections) {
-        return "queztl: %s still relays %d open %s to the outside; switching it off resets %s."
-                .formatted(
-                        node,
-                        connections,
-                        connections == 1 ? "connection" : "connections",
-                        connections == 1 ? "that connection" : "them");
-    }
-
     /** Prints a line of its own. */
     synchronized void println(String line) {
         close();
@@ -107,13 +78,6 @@ final class ProgressView implements Consumer<MigrationProgress>, AutoCloseable {
             err.print(CLEAR_LINE);
             err.flush();
             drawn = false;
-        }
-    }
-
-    /** Prints what a migration changes for its VM. */
-    static void warn(HostIo io, MigrationResult result) {
-        for (String change : result.warnings()) {
-            io.err().printf("queztl: warning: VM '%s': %s.%n", result.vm(), change);
         }
     }
 }

@@ -262,7 +262,7 @@ public final class NetworkCommands extends CommandGroup {
     /** Deletes networks. */
     @Command(
             name = "rm",
-            description = "Deletes networks that no running VM is in.",
+            description = "Deletes networks that no VM, running or stopped, is connected to.",
             mixinStandardHelpOptions = true)
     static final class Rm extends RemoveCommand {
         private final Node node;

@@ -17,6 +17,7 @@ import io.queztl.node.LocalNode;
 import io.queztl.node.Nodes;
 import io.queztl.node.PoolClient;
 import io.queztl.node.StartQueue;
+import io.queztl.node.VolumeHolders;
 import io.queztl.runner.AotTraining;
 import io.queztl.runner.RunEnd;
 import io.queztl.runner.RunListener;
@@ -25,7 +26,9 @@ import io.queztl.runner.VmRunner;
 import io.queztl.store.access.OwnerAudit;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.pool.Pool;
+import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.DisplayConfig;
+import io.queztl.vmm.config.VmException;
 import java.io.IOException;
 import java.util.OptionalInt;
 
@@ -63,10 +66,17 @@ public final class ForegroundRun {
         } else {
             AotCache.makeAfterThisRun(home);
         }
-        return new VmRunner(
-                        home, vm.spec(), io, notice == null ? listener : notice.listener(listener))
-                .healthCheck(vm.effectiveHealth())
-                .run(ending -> RunEnd.status(ending, io));
+        try {
+            return new VmRunner(
+                            home,
+                            vm.spec(),
+                            io,
+                            notice == null ? listener : notice.listener(listener))
+                    .healthCheck(vm.effectiveHealth())
+                    .run(ending -> RunEnd.status(ending, io));
+        } catch (CommandException | VmException e) {
+            throw VolumeHolders.explain(home, null, vm.spec().devices(DiskConfig.class), e);
+        }
     }
 
     private static void audit(Home home, VmSpec vm) {

@@ -32,7 +32,7 @@ public final class RunArguments {
                     "--check",
                     Set.of("samples", "all"),
                     "--ha",
-                    Set.of("on", "off", "unfenced"));
+                    Set.of("on", "off", "unfenced", "checkpoints"));
 
     private final CommandSpec options;
     private final List<String> arguments;

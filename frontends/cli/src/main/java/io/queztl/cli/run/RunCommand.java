@@ -270,12 +270,12 @@ public final class RunCommand implements Callable<Integer> {
 
     @Option(
             names = "--ha",
-            paramLabel = "unfenced",
+            paramLabel = "MODE",
             arity = "0..1",
             fallbackValue = "on",
             description =
                     "with -d: start the VM on another node if its own fails; 'unfenced' also with"
-                            + " disks on NBD or NFS")
+                            + " disks on NBD or NFS; 'checkpoints' is faster, but loses the latest writes")
     private @Nullable String ha;
 
     @Mixin private LabelOptions labels = new LabelOptions();

@@ -83,6 +83,11 @@ public final class RestoreCommand implements Callable<Integer> {
                             + " written since the snapshot is deleted")
     private @Nullable String into;
 
+    @Option(
+            names = "--from-other-vm",
+            description = "with --into: accept a snapshot that was taken of another VM")
+    private boolean fromOtherVm;
+
     /** Creates the command. */
     public RestoreCommand(Home home, HostIo io) {
         this.home = home;
@@ -93,6 +98,9 @@ public final class RestoreCommand implements Callable<Integer> {
     public Integer call() throws IOException, InterruptedException {
         if (into != null) {
             return rollBack(into);
+        }
+        if (fromOtherVm) {
+            throw CommandException.usage("--from-other-vm is for a rollback; add --into.");
         }
         RestoreOptions options =
                 new RestoreOptions(
@@ -113,7 +121,8 @@ public final class RestoreCommand implements Callable<Integer> {
             throw CommandException.usage(
                     "--into keeps the VM's definition; leave out --name, --rm, --publish, --nodes and --accel.");
         }
-        String title = Nodes.of(home).snapshots().rollback(snapshot, vm, io.err()::println);
+        String title =
+                Nodes.of(home).snapshots().rollback(snapshot, vm, io.err()::println, fromOtherVm);
         OwnerAudit.ofCommand(home).done("snapshot.rollback", snapshot + " " + title);
         io.lines().println(title);
         return ExitStatus.OK;

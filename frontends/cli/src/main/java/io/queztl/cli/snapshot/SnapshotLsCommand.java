@@ -88,6 +88,7 @@ final class SnapshotLsCommand implements Callable<Integer> {
         }
         members.put("name", snapshot.name());
         members.put("vm", snapshot.vm());
+        members.put("vmId", snapshot.vmId());
         members.put("taken", snapshot.taken().toString());
         members.put("memoryBytes", snapshot.memoryBytes());
         members.put("bytes", snapshot.bytes());

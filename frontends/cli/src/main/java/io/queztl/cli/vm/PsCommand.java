@@ -9,6 +9,7 @@ import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.ListOptions;
 import io.queztl.cli.common.Table;
 import io.queztl.node.Nodes;
+import io.queztl.runner.ExitStatus;
 import io.queztl.vmm.config.MemorySize;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -118,7 +119,10 @@ final class PsCommand extends NodeCommand {
         if (checkpoint == null) {
             return "-";
         }
-        String age = checkpoint.ageSeconds() == null ? "none" : uptime(checkpoint.ageSeconds());
+        String age =
+                checkpoint.ageSeconds() == null
+                        ? "none"
+                        : checkpoint.synchronous() ? "sync" : uptime(checkpoint.ageSeconds());
         return checkpoint.problem() == null ? age : age + "!";
     }
 
@@ -132,7 +136,11 @@ final class PsCommand extends NodeCommand {
             return known.isEmpty() ? null : String.join(", ", known);
         }
         long ago = Duration.between(Instant.parse(vm.ended()), Instant.now()).toSeconds();
-        return "status %d, %s ago".formatted(vm.status(), uptime(Math.max(ago, 0)));
+        String how =
+                Objects.equals(vm.status(), ExitStatus.TERMINATED)
+                        ? "stopped"
+                        : "status " + vm.status();
+        return "%s, %s ago".formatted(how, uptime(Math.max(ago, 0)));
     }
 
     /** Such as {@code 75s}, {@code 12m05s}, {@code 3h04m}, {@code 5d02h}. */

@@ -5,6 +5,7 @@ import io.queztl.api.VmDefinition;
 import io.queztl.api.VmInfo;
 import io.queztl.api.VmUpdate;
 import io.queztl.api.control.Operation;
+import io.queztl.api.spec.DiskVolumes;
 import io.queztl.api.spec.PlacementSpec;
 import io.queztl.api.spec.Restart;
 import io.queztl.api.spec.VmSpec;
@@ -62,6 +63,18 @@ final class UpdateCommand extends NodeCommand {
     private @Nullable String memory;
 
     @Option(
+            names = "--max-cpus",
+            paramLabel = "N",
+            description = "for a stopped VM, the most vCPUs that it can get while it runs")
+    private @Nullable Long maxCpus;
+
+    @Option(
+            names = "--max-memory",
+            paramLabel = "SIZE",
+            description = "for a stopped VM, the most RAM that it can get while it runs")
+    private @Nullable String maxMemory;
+
+    @Option(
             names = "--cpu-shares",
             paramLabel = "N",
             description = "its CPU weight when the host is busy; other programs have 1024")
@@ -78,7 +91,7 @@ final class UpdateCommand extends NodeCommand {
             names = "--ha",
             paramLabel = "MODE",
             description =
-                    "whether the VM fails over from now on: 'on', 'unfenced', or for a stopped VM 'off'")
+                    "whether the VM fails over from now on: 'on', 'unfenced', 'checkpoints', or for a stopped VM 'off'")
     private @Nullable String ha;
 
     @Option(
@@ -105,9 +118,11 @@ final class UpdateCommand extends NodeCommand {
                         ha == null ? null : PlacementSpec.Ha.parse(ha),
                         devices.added(home),
                         devices.removed(home),
-                        storage);
+                        storage,
+                        maxCpus,
+                        maxMemory == null ? null : (Long) MemorySize.parse(maxMemory));
         List<DiskConfig> before =
-                change.remove().disks().isEmpty()
+                change.remove().disks().isEmpty() && change.remove().volumes().isEmpty()
                         ? List.of()
                         : storedSpec(node().get(node().resolve(vm).persistentId()))
                                 .devices(DiskConfig.class);
@@ -115,7 +130,7 @@ final class UpdateCommand extends NodeCommand {
         if (change.changesDevices()) {
             printDevices(updated, change.add(), before);
         }
-        boolean resized = cpus != null || memory != null;
+        boolean resized = cpus != null || memory != null || change.changesMaximum();
         if (resized) {
             printSize(updated);
         }
@@ -139,9 +154,18 @@ final class UpdateCommand extends NodeCommand {
                             ? definition.folder() + "/" + disk.location()
                             : disk.location();
             int copy = file.indexOf("/vms/" + info.id() + "/attached/");
-            if (copy >= 0
-                    && spec.devices(DiskConfig.class).stream()
-                            .noneMatch(other -> other.location().equals(disk.location()))) {
+            if (spec.devices(DiskConfig.class).stream()
+                    .anyMatch(other -> other.location().equals(disk.location()))) {
+                continue;
+            }
+            if (DiskVolumes.isVolume(disk)
+                    && !disk.readOnly()
+                    && disk.location().startsWith("restored/")) {
+                io.err()
+                        .printf(
+                                "queztl: the VM had its own copy of the volume, which is now a volume whose name starts with '%s-'.%n",
+                                info.name());
+            } else if (copy >= 0) {
                 io.err()
                         .println(
                                 "queztl: the VM had its own copy of the disk, which is now in %s/detached on its node."

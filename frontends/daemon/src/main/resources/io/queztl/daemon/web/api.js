@@ -1,6 +1,9 @@
 // The daemon's API. The token arrives in the URL fragment, which is never sent to a server, and is
 // shared between the open tabs of this origin.
+import {warn} from './page.js';
+
 const TOKEN = 'queztl.token';
+const REFUSAL = 'queztl.refusal';
 const OTHER_TABS_MILLIS = 500;
 const tabs = new BroadcastChannel(TOKEN);
 let received = () => {};
@@ -9,18 +12,26 @@ tabs.onmessage = ({data}) => {
     forget();
   } else if (data === null && known()) {
     tabs.postMessage(sessionStorage.getItem(TOKEN));
-  } else if (data !== null && !known()) {
-    sessionStorage.setItem(TOKEN, data);
+  } else if (data !== null && !known() && !refusal()) {
+    use(data);
     received();
   }
 };
+
+/** Why the daemon has refused this tab's last token. Such a tab takes none from the others, which may be another user's. */
+export const refusal = () => sessionStorage.getItem(REFUSAL);
+
+function use(token) {
+  sessionStorage.setItem(TOKEN, token);
+  sessionStorage.removeItem(REFUSAL);
+}
 
 function forget() {
   sessionStorage.removeItem(TOKEN);
   window.dispatchEvent(new Event('hashchange'));
 }
 
-/** Makes all tabs forget the token. */
+/** Makes all tabs forget their tokens. */
 export function signOut() {
   tabs.postMessage(false);
   forget();
@@ -37,16 +48,16 @@ export async function redeem(text) {
 /** Takes a token that the user has typed, if the daemon accepts it. */
 export async function signIn(token) {
   await request('/v1/whoami', {headers: {Authorization: `Bearer ${encodeURIComponent(token)}`}});
-  sessionStorage.setItem(TOKEN, token);
+  use(token);
 }
 
 /** Takes the token from the address, or else from another tab. */
 export async function findToken() {
   const given = location.hash.match(/^#([0-9a-f]{64})(\/.*)?$/);
   if (given) {
-    sessionStorage.setItem(TOKEN, given[1]);
+    use(given[1]);
     history.replaceState(null, '', `#${given[2] ?? '/'}`);
-  } else if (!known()) {
+  } else if (!known() && !refusal()) {
     await new Promise((resolve) => {
       received = resolve;
       setTimeout(resolve, OTHER_TABS_MILLIS);
@@ -70,11 +81,14 @@ async function request(path, options = {headers: headers()}) {
   });
   if (!response.ok) {
     const {status} = response;
-    if (status === 401 && known() && options.headers.Authorization === headers().Authorization) {
-      signOut(); // it has expired, or was revoked
-    }
     const problem = await response.json().catch(() => ({detail: `the daemon responded with status ${status}`}));
-    throw Object.assign(new Error(problem.detail), {status});
+    const detail = status === 401 && problem.detail.includes('Authorization') ? 'the daemon does not know this token.' : problem.detail;
+    if (status === 401 && known() && options.headers.Authorization === headers().Authorization) {
+      sessionStorage.setItem(REFUSAL, detail);
+      forget();
+    }
+    warn(problem.warnings);
+    throw Object.assign(new Error(detail), {status});
   }
   return response;
 }
@@ -99,23 +113,27 @@ export async function send(method, path, body) {
 
 const POLL_MILLIS = 200;
 
+/** What a task is doing. */
+export const stepOf = ({progress}) => progress?.replace(/^queztl: /, '');
+
 /**
- * Runs a task to its end, and passes its progress line and the task to the callback.
- * With `seconds` 0 it does so five times a second.
+ * Runs a task to its end, shows its warnings, and returns it; throws its problem unless all of it was done. Meanwhile it
+ * passes the progress line and the task to the callback, with `seconds` 0 five times a second.
  */
 export async function task(path, body, progress, seconds = 1, method = 'POST') {
   let now = await send(method, `${path}${path.includes('?') ? '&' : '?'}wait=${seconds}`, body);
   while (now.state === 'running') {
-    progress(now.progress, now);
+    progress(stepOf(now), now);
     if (seconds === 0) {
       await new Promise((resolve) => setTimeout(resolve, POLL_MILLIS));
     }
     now = await send('GET', `/v1/tasks/${now.id}?wait=${seconds}`);
   }
-  if (now.state === 'failed') {
-    throw new Error(now.problem.detail);
+  warn(now.warnings);
+  if (now.state !== 'done') {
+    throw new Error(now.summary);
   }
-  return now.result;
+  return now;
 }
 
 /** Streams a response to the callback, chunk by chunk, until the signal aborts it. */

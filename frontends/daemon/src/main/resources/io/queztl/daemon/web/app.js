@@ -1,5 +1,5 @@
 // Routes the URL fragment to a page, and keeps the page up to date.
-import {send, findToken, follow, known, redeem, signIn, signOut} from './api.js';
+import {send, findToken, follow, known, redeem, refusal, signIn, signOut} from './api.js';
 import {audit} from './audit.js';
 import {backups} from './backups.js';
 import {field, form, input} from './form.js';
@@ -15,6 +15,7 @@ import {snapshots} from './snapshots.js';
 import {tasks} from './tasks.js';
 import {reveal, tokens} from './tokens.js';
 import {volumes} from './volumes.js';
+import {plain} from './wording.js';
 
 const main = document.getElementById('main');
 const menu = document.getElementById('menu');
@@ -63,7 +64,9 @@ async function show() {
     delete document.body.dataset.role;
     document.getElementById('caller').textContent = '';
     main.replaceChildren(h('div', {class: 'card empty'},
-      h('h1', {}, 'No token'), h('p', {}, 'Open the address that ', h('code', {}, 'queztl web'), " prints, or sign in with a valid token or an appliance's login code."),
+      h('h1', {}, refusal() ? 'Signed out' : 'No token'),
+      refusal() && h('p', {class: 'bad', role: 'alert'}, refusal().replace(/^t/, 'T')),
+      h('p', {}, 'Open the address that ', h('code', {}, 'queztl web'), " prints, or sign in with a valid token or an appliance's login code."),
       button('Sign in', askForToken, 'main')));
     return;
   }
@@ -84,7 +87,7 @@ async function show() {
   } catch (error) {
     if (!gone.signal.aborted) {
       gone.abort();
-      main.replaceChildren(h('div', {class: 'card empty'}, h('h1', {}, 'Cannot show this page'), h('p', {}, error.message)));
+      main.replaceChildren(h('div', {class: 'card empty'}, h('h1', {}, 'Cannot show this page'), h('p', {}, plain(error.message))));
     }
   }
 }

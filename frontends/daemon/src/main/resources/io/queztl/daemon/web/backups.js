@@ -2,12 +2,16 @@
 import {send, task, vmPath} from './api.js';
 import {field, form, select} from './form.js';
 import {actionButton, list, titled} from './list.js';
-import {button, bytes, date, fill, h, heading, keepCurrent, notify, withProgress} from './page.js';
+import {button, bytes, changed, date, fill, h, heading, keepCurrent, report, withProgress} from './page.js';
 import {browseFiles, inPlace, restoreCluster, restoreSet, restoreVm, restoreVolume} from './restore.js';
 import {may} from './roles.js';
-import {lastPlace, placeField, scheduleList} from './schedules.js';
+import {knownPlaces, lastPlace, loadPlaces, placeField, scheduleList} from './schedules.js';
+import {plain} from './wording.js';
 
-/** Counts the changes of this tab. Reading a place can be slow, so it is read again only after one. */
+/** A place is read again after this time, or after ten times as long as its last reading took. */
+const REREAD_MILLIS = 4000;
+
+/** Counts the changes of this tab, after which places are read again at once. */
 let changes = 0;
 
 function showPlace(place) {
@@ -23,9 +27,10 @@ async function vmField(chosen, ...more) {
 
 /** Opens the form for one backup, with a VM if one is given. */
 export async function backUp(vm) {
+  await loadPlaces();
   const cluster = (await send('GET', '/v1/cluster')).member ? [['/v1/cluster', "the cluster's configuration"]] : [];
   form('Create backup', 'Create', async ({target, place}, progress) => {
-    notify(`Created backup ${(await task(`${target}/backup`, {place}, progress)).name}.`);
+    report(await task(`${target}/backup`, {place}, progress));
     showPlace(place);
   }, await vmField(vm, ...cluster), placeField());
 }
@@ -40,9 +45,7 @@ const FILES = {title: 'Files', applies: (backup) => backup.vm, run: async (backu
 const changing = (work) => (backup) => work(backup).finally(() => { changes += 1; });
 
 const VERIFY = {title: 'Verify', run: changing(async ({name, place}) => {
-  const report = await withProgress(`Verifying ${name}`, (progress) => task('/v1/backups/verify', {place, backups: [name]}, progress));
-  const {damaged} = report.backups[0];
-  notify(damaged ? `${name} is damaged: ${damaged}` : `${name} is intact.`, Boolean(damaged));
+  report(await withProgress(`Verifying ${name}`, (progress) => task('/v1/backups/verify', {place, backups: [name]}, progress)));
 })};
 
 const PROTECT = {title: 'Protect', applies: (backup) => !backup.protectedByUser,
@@ -51,7 +54,7 @@ const PROTECT = {title: 'Protect', applies: (backup) => !backup.protectedByUser,
 const UNPROTECT = {title: 'Unprotect', applies: (backup) => backup.protectedByUser, warning: 'A retention may then delete it.',
   run: changing((backup) => send('DELETE', inPlace(backup, '/protection')))};
 
-const REMOVE = {title: 'Delete', applies: (backup) => !backup.protectedByUser, warning: 'A deleted backup cannot be restored.',
+const REMOVE = {title: 'Delete', obstacle: (backup) => backup.protectedByUser && 'it is protected', warning: 'A deleted backup cannot be restored.',
   run: changing((backup) => task(inPlace(backup), undefined, () => {}, 1, 'DELETE'))};
 
 const columns = (vm) => [
@@ -63,7 +66,7 @@ const columns = (vm) => [
   {kind: 'actions', cell: (backup) => [RESTORE, VOLUME, FILES, VERIFY, PROTECT, UNPROTECT, REMOVE].map((action) => actionButton(action, backup))},
 ];
 
-/** `show(places, version)` reads the places if either argument is new. Each is read by itself, since one may hang. */
+/** `show(places, version)` reads the places if either argument is new, and now and then. Each is read by itself, since one may hang. */
 function backupList(vm) {
   const empty = h('span');
   const notes = h('div');
@@ -73,16 +76,21 @@ function backupList(vm) {
   let latest;
   const draw = () => {
     const results = current.map((place) => found.get(place));
-    const none = results.every(Boolean) ? 'No backups here.' : 'Reading …';
+    const outcome = results.some((result) => result?.problem) ? 'The backups cannot be listed.' : 'No backups here.';
+    const none = results.every(Boolean) ? outcome : 'Reading …';
     fill(empty, current.length ? none : 'Open a place to see its backups.');
-    fill(notes, results.map((result) => result?.problem && h('p', {class: 'card warning'}, result.problem)));
+    fill(notes, results.map((result) => result?.problem && h('p', {class: 'card warning'}, plain(result.problem))));
     table.show(results.flatMap((result) => result?.backups ?? []).sort((a, b) => (b.taken ?? '').localeCompare(a.taken ?? '')));
   };
+  const due = new Map();
   const read = async (place, version) => {
+    const begun = Date.now();
+    due.set(place, Infinity);
     const result = await send('GET', `/v1/backups?place=${encodeURIComponent(place)}`).then(
-      (all) => ({backups: all.filter((each) => !vm || each.vm === vm.name).map((each) => ({...each, place, id: `${place}/${each.name}`}))}),
+      (all) => ({backups: all.filter((each) => !vm || each.id === vm.id).map((each) => ({...each, place, id: `${place}/${each.name}`}))}),
       (error) => ({problem: error.message}));
     if (version === latest) {
+      due.set(place, Date.now() + Math.max(REREAD_MILLIS, 10 * (Date.now() - begun)));
       found.set(place, result);
       draw();
     }
@@ -93,9 +101,10 @@ function backupList(vm) {
       const version = JSON.stringify([places, schedules, changes]);
       if (version !== latest) {
         [current, latest] = [places, version];
+        due.clear();
         draw();
-        places.forEach((place) => read(place, version));
       }
+      places.filter((place) => (due.get(place) ?? 0) <= Date.now()).forEach((place) => read(place, version));
     },
   };
 }
@@ -111,16 +120,23 @@ export async function backupsOf(vm, gone) {
   return [...planned.elements, ...stored ? [h('div', {class: 'bar heading'}, h('h2', {}, 'Backups'), openButton()), ...stored.elements] : []];
 }
 
-/** The page. */
+/** The page. Only an admin reads places. */
 export async function backups(gone) {
-  const where = h('span', {class: 'soft'});
   const planned = scheduleList();
+  if (!may('admin')) {
+    await keepCurrent(async () => [await planned.load()], () => {}, 5000, gone);
+    return [heading('Backups'), ...planned.elements];
+  }
+  const where = h('span', {class: 'place'});
   const stored = backupList();
   await keepCurrent(async () => [await planned.load()], (schedules) => {
-    const place = lastPlace() ?? schedules[0]?.place;
-    fill(where, place);
+    const place = lastPlace();
+    const choice = select('shown', [...new Set([place, ...knownPlaces()])].sort(), place);
+    choice.ariaLabel = 'Place';
+    choice.addEventListener('change', () => { showPlace(choice.value); changed(); });
+    fill(where, place ? choice : null);
     stored.show(place ? [place] : [], schedules);
-  }, 10000, gone);
-  const several = button('Restore several', () => restoreSet(where.textContent));
+  }, 5000, gone);
+  const several = button('Restore several', restoreSet);
   return [heading('Backups', where, openButton(), several, button('Create backup', backUp, 'main')), ...stored.elements, ...planned.elements];
 }

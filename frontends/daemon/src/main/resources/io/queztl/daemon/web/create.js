@@ -1,5 +1,5 @@
 // The form that creates a VM.
-import {restartField} from './actions.js';
+import {maximumFields, restartField} from './actions.js';
 import {send, task} from './api.js';
 import {portsField} from './devices.js';
 import {checkbox, field, form, hint, input, lines, pairs, select, split} from './form.js';
@@ -25,7 +25,7 @@ const request = ({source, size, ha, ...values}) => ({
   // The command is a shell line, passed on as typed.
   command: values.command && (values.image ? ['/bin/sh', '-c', values.command] : [values.command]),
   ports: split(values.ports),
-  nets: split(values.nets),
+  nets: lines(values.nets),
   volumes: lines(values.volumes),
   environment: pairs('environment', values.environment),
   labels: pairs('labels', values.labels),
@@ -45,9 +45,9 @@ async function install(values, progress) {
   }
 }
 
-async function create(values, progress) {
-  const vm = await (values.source === 'iso' ? install(values, progress) : task('/v1/vms', request(values), progress));
-  location.hash = vmAddress(vm.name, values.screen ? 'screen' : 'terminal');
+async function create(values, progress, open) {
+  const done = await (values.source === 'iso' ? install(values, progress) : task('/v1/vms', request(values), progress));
+  open(vmAddress(done.result.name, values.screen ? 'screen' : 'terminal'), done);
 }
 
 const MEMORY = {image: '512M', distro: '1G', iso: '2G'};
@@ -99,8 +99,7 @@ export async function createVm(image) {
       restartField(),
       only('image distro',
         field('User', input('user', {placeholder: "the image's default"})),
-        field('Maximum CPUs while it runs', input('maxCpus', {type: 'number', min: 1})),
-        field('Maximum memory while it runs', input('maxMemory'))),
+        ...maximumFields()),
       field('Labels, one per line', area('labels', 'NAME=value'), true),
       only('image', checkbox('gpu', 'Add a simulated GPU')),
       nodes.length ? checkbox('ha', 'Fail over when its node is lost') : null)));

@@ -1,7 +1,7 @@
 // A VM's state and definition, as cards of facts.
 import {networkButtons, removeButton, storageButtons} from './devices.js';
 import {connectDialog, disconnect} from './networks.js';
-import {button, bytes, date, h} from './page.js';
+import {button, bytes, date, ending, h} from './page.js';
 import {mayUse} from './roles.js';
 
 /** The VM's state with its colour. */
@@ -43,7 +43,7 @@ const general = (vm) => card('General', [
   ['Created', date(vm.created)],
   ['Started', date(vm.started)],
   ['Ended', date(vm.ended)],
-  ['Outcome', vm.outcome],
+  ['Outcome', vm.outcome && ending(vm)],
   ['Exit status', vm.status],
   ['Process', vm.pid],
   ['ID', code(vm.id?.slice(0, 12))],
@@ -61,6 +61,13 @@ function ports(vm, links) {
   });
 }
 
+function interfaceText({kind, name, networks, options}) {
+  if (kind !== 'user') {
+    return [kind, name].filter(Boolean).join(' ');
+  }
+  return networks?.length ? `in ${networks.map((each) => each.network).join(', ')}` : `its own network, ${options?.subnet ?? '10.0.2.0/24'}`;
+}
+
 function network(vm) {
   const links = devices(vm, 'net').map((device) => device.link);
   const userMode = links.some((link) => link.kind === 'user');
@@ -72,8 +79,8 @@ function network(vm) {
       mayUse(vm) ? button('Disconnect', () => disconnect(each.network, vm)) : null]];
   });
   return card('Network', [
-    ...links.map((link, i) => ['Interface',
-      [h('span', {}, link.kind === 'user' ? 'user mode' : link.kind), removeButton(vm, 'nets', `${i}`, `interface ${i}`)]]),
+    ...links.map((link, i) => [`Interface ${i}`,
+      [h('span', {}, interfaceText(link)), removeButton(vm, 'nets', `${i}`, `interface ${i}`)]]),
     ...ports(vm, links),
     ...joined,
   ], userMode && mayUse(vm) ? button('Join a network', () => connectDialog(null, vm)) : null, ...networkButtons(vm, userMode));
@@ -81,12 +88,14 @@ function network(vm) {
 
 function storageFact(vm, device) {
   const path = vm.spec.mounts?.[device.tag ?? device.serial] ?? device.tag;
-  const source = device.volume ?? device.folder ?? device.location;
   const folder = device.kind === 'share';
+  const ownCopy = path && !folder && !device.readOnly && device.location.startsWith('restored/');
+  const source = ownCopy ? 'its own copy of a volume' : device.volume ?? device.folder ?? device.location;
   return [path ?? (device.cdrom ? 'CD-ROM' : 'Disk'), [
-    h('span', {}, device.volume ? h('a', {href: '#/volumes'}, source) : code(source),
+    h('span', {}, device.volume ? h('a', {href: '#/volumes'}, source) : ownCopy ? source : code(source),
       (folder ? !device.writable : device.readOnly) ? h('span', {class: 'badge'}, 'read-only') : null),
-    folder && vm.pid ? null : removeButton(vm, path ? 'volumes' : 'disks', path ?? (device.serial || device.location), source)]];
+    folder && vm.pid ? null : removeButton(vm, path ? 'volumes' : 'disks', path ?? (device.serial || device.location), source,
+      ownCopy ? 'It becomes a volume, named after the VM and the path.' : undefined)]];
 }
 
 const storage = (vm) => card('Volumes, folders and disks', devices(vm, 'share', 'disk').map((device) => storageFact(vm, device)),

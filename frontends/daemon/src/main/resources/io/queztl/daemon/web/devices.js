@@ -2,7 +2,7 @@
 import {send, vmPath} from './api.js';
 import {checkbox, field, form, hint, input, select, split} from './form.js';
 import {joinable} from './networks.js';
-import {button, changed, confirmed, stopped} from './page.js';
+import {button, changed, confirmed, h, stopped} from './page.js';
 import {may, mayUse} from './roles.js';
 import {allVolumes} from './volumes.js';
 
@@ -24,14 +24,23 @@ const mountFields = () => [
 ];
 const mount = (vm) => ({source, path, readOnly}) => add(vm, 'volumes', `${source}:${path}${readOnly ? ':ro' : ''}`);
 
+/** The running VM that writes a disk volume, and so keeps all others from it. */
+async function writerOf(volume) {
+  const users = await Promise.all((volume.disk && volume.users || []).map((name) => send('GET', vmPath({name})).catch(() => null)));
+  return users.find((user) => user?.pid && user.spec?.devices.some((device) => device.volume === volume.name && !device.readOnly))?.name;
+}
+
 async function addVolume(vm) {
   const own = vm.spec.devices.map((device) => device.volume);
-  const names = (await allVolumes()).filter((each) => !each.damaged && (each.disk || !vm.pid) && !own.includes(each.name))
-    .map((each) => each.name);
-  if (!names.length) {
+  const others = (await allVolumes('users=true')).filter((each) => each.users && !each.damaged && (each.disk || !vm.pid) && !own.includes(each.name));
+  if (!others.length) {
     throw new Error(`There is no other ${vm.pid ? 'disk volume' : 'volume'}; create one on the page Volumes.`);
   }
-  form(`Add a volume to ${vm.name}`, 'Add', mount(vm), field('Volume', select('source', [...new Set(names)])), mountFields(),
+  const options = await Promise.all(others.map(async (volume) => {
+    const writer = await writerOf(volume);
+    return h('option', {value: volume.name, disabled: Boolean(writer && vm.pid)}, writer ? `${volume.name} (in use by ${writer})` : volume.name);
+  }));
+  form(`Add a volume to ${vm.name}`, 'Add', mount(vm), field('Volume', h('select', {name: 'source', required: true}, options)), mountFields(),
     vm.pid ? hint('The guest mounts it at once. Stop the VM to add a folder volume.') : null);
 }
 
@@ -39,7 +48,7 @@ const addFolder = (vm) => form(`Add a folder to ${vm.name}`, 'Add', mount(vm),
   field('Folder of the node', input('source', {required: true, placeholder: '/srv/site', pattern: '/.*'})), mountFields());
 
 const addDisk = (vm) => form(`Add a disk to ${vm.name}`, 'Add', ({disk, readOnly}) => add(vm, 'disks', disk + (readOnly ? ',ro' : '')),
-  field('File of the node, NBD address or RBD image, with the options of --disk',
+  field('Disk: a file of the node, an NBD address or an RBD image',
     input('disk', {required: true, placeholder: '/srv/disks/data.qcow2,format=qcow2'}), true),
   checkbox('readOnly', 'Read-only'));
 
@@ -47,7 +56,7 @@ async function addInterface(vm) {
   const names = ['user', ...(await send('GET', '/v1/networks')).filter(joinable).map((network) => network.name)];
   form(`Add an interface to ${vm.name}`, 'Add', ({net, other}) => add(vm, 'nets', other ?? net),
     field('Network', select('net', names.map((name) => [name, name === 'user' ? 'its own, in user mode' : name])), !may('admin')),
-    may('admin') ? field('Or any other, as for --net', input('other', {placeholder: 'tap'})) : null);
+    may('admin') ? field('Or another kind of interface', input('other', {placeholder: 'tap'})) : null);
 }
 
 /** The buttons that add to a VM's network. */
@@ -69,10 +78,11 @@ export const storageButtons = (vm) => (changeable(vm) ? [
  * @param kind `disks`, `volumes`, `nets` or `ports`
  * @param key as for `--remove-disk` and the like
  * @param title names it in the question
+ * @param effect what becomes of its data
  */
-export function removeButton(vm, kind, key, title) {
+export function removeButton(vm, kind, key, title, effect = 'No data is deleted.') {
   const verb = kind === 'ports' ? 'Unpublish' : 'Remove';
-  const question = kind === 'ports' ? `Unpublish ${title} of ${vm.name}?` : `Remove ${title} from ${vm.name}? No data is deleted.`;
+  const question = kind === 'ports' ? `Unpublish ${title} of ${vm.name}?` : `Remove ${title} from ${vm.name}? ${effect}`;
   return changeable(vm) ? button(verb, async () => {
     if (await confirmed(question, verb)) {
       await send('PATCH', vmPath(vm), {remove: {[kind]: [key]}});

@@ -1,5 +1,6 @@
 // Dialogs with forms, and their fields.
-import {button, changed, h, modal, notify} from './page.js';
+import {button, changed, h, modal, notify, resultOpener} from './page.js';
+import {reword} from './wording.js';
 
 /** An input with its title. */
 export const field = (title, control, wide) => h('label', {class: wide ? 'wide' : ''}, title, control);
@@ -35,9 +36,7 @@ export const pairs = (name, text) => Object.fromEntries(lines(text).map((line) =
   return pair.slice(1);
 }));
 
-/** Marks and focuses the field that an error message starts with: the daemon quotes the member's name. */
-function markField(dialog, message) {
-  const control = dialog.querySelector(`[name="${message.match(/^[^']*'(\w+)'/)?.[1]}"]`);
+function markField(control) {
   control?.closest('details')?.setAttribute('open', '');
   control?.setAttribute('aria-invalid', 'true');
   control?.focus();
@@ -45,31 +44,36 @@ function markField(dialog, message) {
 
 /**
  * Opens a dialog that stays until its action has succeeded, so that a mistake loses nothing that was typed. The action
- * receives the fields that are not empty, by name, and a callback for its progress.
+ * receives the fields that are not empty, by name, a callback for its progress, and a `resultOpener`.
  */
 export function form(title, verb, action, ...fields) {
   const status = h('p', {role: 'alert'});
   const submit = h('button', {class: 'main'}, verb);
+  const leave = button('Cancel', () => dialog.close());
   const progress = (text) => { status.textContent = text ?? 'Working …'; };
   const dialog = modal(title, async (data) => {
     submit.disabled = true;
+    leave.textContent = 'Close'; // the action continues
     status.className = '';
     dialog.querySelector('[aria-invalid]')?.removeAttribute('aria-invalid');
     progress();
     try {
-      await action(Object.fromEntries([...data].map(([name, text]) => [name, text.trim() || undefined])), progress);
+      const values = Object.fromEntries([...data].map(([name, text]) => [name, text.trim() || undefined]));
+      await action(values, progress, resultOpener(() => dialog.open));
       dialog.close();
       changed();
     } catch (error) {
-      status.textContent = error.message;
+      const {text, control} = reword(error.message, dialog);
+      status.textContent = text;
       status.className = 'bad';
       if (dialog.open) {
-        markField(dialog, error.message);
+        markField(control);
       } else {
-        notify(error.message, true);
+        notify(`${title}: ${text}`, true);
       }
     } finally {
       submit.disabled = false;
+      leave.textContent = 'Cancel';
     }
-  }, ...fields, h('footer', {class: 'wide'}, status, button('Cancel', () => dialog.close()), submit));
+  }, ...fields, h('footer', {class: 'wide'}, status, leave, submit));
 }

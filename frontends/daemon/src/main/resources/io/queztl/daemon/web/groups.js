@@ -1,7 +1,7 @@
 // The groups of the cluster, each with its members and its latest events.
 import {send, task} from './api.js';
 import {portsField} from './devices.js';
-import {field, form, input, split} from './form.js';
+import {field, form, input, lines, split} from './form.js';
 import {button, changed, confirmed, gauge, h, heading, keepCurrent, percent, vmLink} from './page.js';
 import {forRole, mayUse, withReserved} from './roles.js';
 
@@ -27,7 +27,7 @@ function create() {
       command: data.command ? ['sh', '-c', data.command] : [],
       memory: data.memory,
       ports: split(data.ports),
-      nets: split(data.networks),
+      nets: lines(data.nets),
     },
   });
   form('Create group', 'Create', (data, progress) => task('/v1/groups', request(data), progress),
@@ -35,7 +35,7 @@ function create() {
     field('Image', input('image', {required: true, placeholder: 'nginx:alpine'})),
     field('Shell command', input('command', {placeholder: 'that of the image'}), true),
     portsField(),
-    field('Networks', input('networks')),
+    field('Networks, one per line', input('nets', {rows: 1}, 'textarea')),
     field('Memory of a member', input('memory', {placeholder: '256M'})),
     ...policyFields({min: 1, max: 3, cpuTarget: 70}));
 }

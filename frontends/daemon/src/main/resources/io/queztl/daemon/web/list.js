@@ -2,6 +2,7 @@
 import {input, split} from './form.js';
 import {button, changed, confirmed, fill, h, notify} from './page.js';
 import {may} from './roles.js';
+import {plain} from './wording.js';
 
 /** The filter and the order of each list, which outlast a visit to another page. */
 const views = new Map();
@@ -11,23 +12,44 @@ const NAMED_IN_QUESTION = 8;
 
 const isAllowed = (action) => may(action.role ?? 'operator');
 
-/** Applies an action to items. One failure does not stop the others. */
-async function apply(action, items) {
+const applies = (action, item) => (action.applies ?? Boolean)(item);
+
+/** Why an action skips an item, if it does. */
+const obstacle = (action, item) => (applies(action, item)
+  ? action.obstacle?.(item)
+  : item.reserved?.replace(/\.$/, '') ?? (item.state ? `it is ${item.state}` : 'that does not apply to it'));
+
+function namesOf(items) {
   const more = items.length - NAMED_IN_QUESTION;
-  const names = items.slice(0, NAMED_IN_QUESTION).map((item) => item.name).join(', ') + (more > 0 ? ` and ${more} more` : '');
-  if (!action.warning || await confirmed(`${action.title} ${names}? ${action.warning}`, action.title)) {
-    await Promise.all(items.map((item) => action.run(item).catch((error) => notify(error.message, true))));
-    changed();
+  return items.slice(0, NAMED_IN_QUESTION).map((item) => item.name).join(', ') + (more > 0 ? ` and ${more} more` : '');
+}
+
+/** Applies an action to items, and says which it skips. One failure does not stop the others. */
+async function apply(action, items) {
+  const possible = items.filter((item) => !obstacle(action, item));
+  if (possible.length && action.warning && !await confirmed(`${action.title} ${namesOf(possible)}? ${action.warning}`, action.title)) {
+    return;
   }
+  Map.groupBy(items.filter((item) => !possible.includes(item)), (item) => obstacle(action, item))
+    .forEach((skipped, reason) => notify(`Cannot ${action.title.toLowerCase()} ${namesOf(skipped)}: ${reason}.`, true));
+  await Promise.all(possible.map(async (item) => action.run(item)).map((run) => run.catch((error) => notify(error.message, true))));
+  changed();
 }
 
 /**
  * The button of an action, or null if it applies to none of the items. An action has a `title` and `run(item)`, and may
- * have `applies(item)`, a `warning` that the user must confirm, and a `role` other than operator.
+ * have `applies(item)`, a `warning` that the user must confirm, and a `role` other than operator. `obstacle(item)` returns
+ * what the user must change first; the button is then dimmed, and a click on it shows the reason.
  */
 export function actionButton(action, ...items) {
-  const some = isAllowed(action) ? items.filter(action.applies ?? Boolean) : [];
-  return some.length ? button(action.title, () => apply(action, some), action.warning ? 'bad' : '') : null;
+  if (!isAllowed(action) || !items.some((item) => applies(action, item))) {
+    return null;
+  }
+  const made = button(action.title, () => apply(action, items), action.warning ? 'bad' : '');
+  if (items.every((item) => obstacle(action, item))) {
+    Object.assign(made, {ariaDisabled: true, title: plain(obstacle(action, items[0]))});
+  }
+  return made;
 }
 
 /** A name with a line of detail below it. */
@@ -112,12 +134,16 @@ export function list(title, {columns, bulk = [], empty}) {
     all.checked = selected.length > 0 && selected.length === shown.length;
     all.indeterminate = selected.length > 0 && !all.checked;
     fill(count, selected.length ? `${selected.length} selected` : `${shown.length} of ${items.length}`);
-    fill(buttons, bulk.map((action) => actionButton(action, ...selected)), selected.map((item) => [key(item), item.state]));
+    fill(buttons, bulk.map((action) => actionButton(action, ...selected)), selected.map((item) => [key(item), bulk.map((action) => obstacle(action, item))]));
     const current = items.length ? content : none;
     if (element.firstChild !== current) {
       element.replaceChildren(current);
     }
   }
 
-  return {element, show(newItems) { items = newItems; draw(); }};
+  return {
+    element,
+    show(newItems) { items = newItems; draw(); },
+    clearFilter() { view.filter = filter.value = ''; },
+  };
 }

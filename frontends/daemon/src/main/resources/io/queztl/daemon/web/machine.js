@@ -1,26 +1,37 @@
 // The page of one VM: its actions, and a tab for each view of it.
 import {ACTIONS} from './actions.js';
-import {send, vmPath} from './api.js';
+import {follow, send, vmPath} from './api.js';
 import {backupsOf} from './backups.js';
 import {charts} from './chart.js';
 import {details, stateOf} from './details.js';
 import {actionButton} from './list.js';
 import {addressesOf} from './networks.js';
-import {output} from './output.js';
-import {fill, h, keepCurrent, span, stopped, vmAddress} from './page.js';
+import {output, printable} from './output.js';
+import {ending, fill, h, keepCurrent, span, stopped, vmAddress} from './page.js';
 import {mayUse, withReserved} from './roles.js';
 import {snapshotList} from './snapshots.js';
+import {plain} from './wording.js';
 
-const warning = (text) => h('p', {class: 'card warning'}, text);
+const warning = (text) => h('p', {class: 'card warning'}, plain(text));
 
-function protection({taken, ageSeconds, nodes, problem}) {
+function protection({taken, ageSeconds, nodes, problem, synchronous}) {
   const state = taken
-    ? `Checkpoint: ${span(ageSeconds)} old, on ${nodes.join(' and ')}. A failover loses later writes to local disks.`
+    ? `Checkpoint: ${span(ageSeconds)} old, on ${nodes.join(' and ')}. ${synchronous ? 'A failover also keeps all that was flushed since.' : 'A failover loses later writes to local disks.'}`
     : 'No checkpoint yet: the VM cannot fail over.';
   return taken && !problem ? h('p', {}, state) : warning(problem ? `${state} Problem: ${problem}.` : state);
 }
 
+const LAST_LINES = 5;
+const failed = (vm) => vm.state === 'ended' && !['powered off', 'stopped', 'killed', 'migrated', 'host shut down'].includes(ending(vm));
+
+async function lastOutput(vm) {
+  let text = '';
+  await follow(`${vmPath(vm)}/logs?tail=${LAST_LINES}`, (piece) => { text = (text + piece).slice(-2000); }).catch(console.warn);
+  return printable(text).trim();
+}
+
 const notices = (vm) => [
+  failed(vm) ? h('div', {class: 'card warning'}, `The VM has ended: ${ending(vm)}.`, vm.lastOutput ? h('pre', {}, vm.lastOutput) : null) : null,
   vm.state === 'unknown'
     ? warning(`The node ${vm.node} does not answer. The VM may still be running there.`)
     : vm.reason && warning(vm.reason),
@@ -134,13 +145,14 @@ export async function machine(name, first, gone) {
     fill(actions, Object.values(ACTIONS).map((action) => actionButton(action, vm)), [vm.name, vm.node]);
     fill(notes, notices(vm));
     fill(facts, details(vm), [vm.name, vm.pid]);
-    fill(json, JSON.stringify({...vm, uptimeSeconds: undefined, reserved: undefined, addresses: undefined}, null, 2));
+    fill(json, JSON.stringify({...vm, uptimeSeconds: undefined, reserved: undefined, addresses: undefined, lastOutput: undefined}, null, 2));
     load.hidden = !vm.pid;
     if (restarted) {
       panels.reopen();
     }
   };
-  const complete = async (now) => ({...(await mark([now]))[0], addresses: await addressesOf(now)});
+  const complete = async (now) => ({...(await mark([now]))[0], addresses: await addressesOf(now),
+    lastOutput: failed(now) ? now.ended === vm.ended && vm.lastOutput || await lastOutput(now) : undefined});
   const inspect = async () => [await send('GET', path).then(complete).catch((error) => {
     if (error.status !== 404) {
       throw error;

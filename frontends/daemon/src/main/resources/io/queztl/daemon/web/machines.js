@@ -5,13 +5,13 @@ import {createVm} from './create.js';
 import {portLinks, stateOf} from './details.js';
 import {totals} from './host.js';
 import {actionButton, list, titled} from './list.js';
-import {ago, button, bytes, counted, fill, h, heading, keepCurrent, percent, shortImage, span, vmAddress, vmLink} from './page.js';
+import {ago, button, bytes, counted, ending, fill, h, heading, keepCurrent, percent, shortImage, span, vmAddress, vmLink} from './page.js';
 import {forRole, mayUse, withReserved} from './roles.js';
 
 function remark(vm) {
   const text = vm.reason ?? (vm.pid
     ? [span(vm.uptimeSeconds), vm.health].filter(Boolean).join(', ')
-    : vm.ended && `status ${vm.status ?? 'unknown'}, ${ago(vm.ended)}`);
+    : vm.ended && `${ending(vm)}, ${ago(vm.ended)}`);
   return text ? h('small', {title: text}, text) : null;
 }
 

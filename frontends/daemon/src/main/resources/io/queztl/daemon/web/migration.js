@@ -1,6 +1,7 @@
 // The dialogs that migrate a VM and drain a node.
 import {send, task} from './api.js';
-import {bytes, changed, h, modal, notify} from './page.js';
+import {bytes, changed, h, modal, notify, report} from './page.js';
+import {reword} from './wording.js';
 
 const PHASES = {
   'checking': 'Checking the target',
@@ -34,7 +35,7 @@ function progressView() {
   const line = h('p', {class: 'wide', role: 'alert'});
   const say = (text, bad = false) => {
     bar.hidden = true;
-    line.textContent = text;
+    line.textContent = reword(text, line.closest('dialog')).text;
     line.classList.toggle('bad', bad);
   };
   const show = (now, prefix = '') => {
@@ -47,15 +48,6 @@ function progressView() {
     }
   };
   return {elements: [bar, line], say, show};
-}
-
-const relayed = (count, node) => (count > 0
-  ? ` ${node} still relays ${count} open connection${count === 1 ? '' : 's'} to the outside.` : '');
-
-function summary(result) {
-  const time = `${(result.totalMillis / 1000).toFixed(1)} s`;
-  const downtime = result.live ? `, with ${Math.round(result.downtimeMicros / 1000)} ms of downtime` : '';
-  return `Migrated ${result.vm} to ${result.target} in ${time}${downtime}.${relayed(result.anchoredConnections, result.source)}`;
 }
 
 /** The other nodes with the most free memory first, and then the VM's own. */
@@ -85,7 +77,7 @@ export async function migrateDialog(vm) {
   const check = h('button', {type: 'button', click: () => run(true)}, 'Check');
   const cancel = h('button', {type: 'button', class: 'bad', hidden: true,
     click: () => cancelMigration(vm.id).catch((error) => notify(error.message, true))}, 'Cancel migration');
-  const report = (text, bad) => (dialog.open ? view.say : notify)(text, bad);
+  const tell = (text, bad) => (dialog.open ? view.say : notify)(text, bad);
   const run = async (onlyCheck) => {
     const controls = [target, limit, postCopy, submit, check];
     controls.forEach((each) => { each.disabled = true; });
@@ -93,15 +85,15 @@ export async function migrateDialog(vm) {
     view.show(null);
     try {
       const body = {node: target.value, postCopy: postCopy.checked, check: onlyCheck, bytesPerSecond: Math.round(limit.value * 2 ** 20)};
-      const result = await task(`/v1/vms/${vm.id}/migrate`, body, (_, now) => view.show(now.migration), 0);
+      const done = await task(`/v1/vms/${vm.id}/migrate`, body, (_, now) => view.show(now.migration), 0);
       if (onlyCheck) {
-        report(`${vm.name} can migrate to ${target.value}.`, false);
+        tell(done.summary, false);
       } else {
         dialog.close();
-        notify(summary(result));
+        report(done);
       }
     } catch (error) {
-      report(error.message, true);
+      tell(error.message, true);
     } finally {
       controls.forEach((each) => { each.disabled = false; });
       cancel.hidden = true;
@@ -120,7 +112,6 @@ export async function migrateDialog(vm) {
 /** Opens the dialog that drains a node. */
 export function drainDialog(node) {
   const view = progressView();
-  const failures = h('ul', {class: 'wide failures'});
   const submit = h('button', {class: 'main'}, 'Drain');
   let current = null;
   // Cancelling one of its migrations ends the drain.
@@ -133,30 +124,18 @@ export function drainDialog(node) {
   };
   const run = async () => {
     submit.disabled = true;
-    failures.replaceChildren();
     view.show(null);
     try {
-      const result = await task(`/v1/nodes/${encodeURIComponent(node.name)}/drain`, {}, show, 0);
-      const failed = Object.entries(result.failed);
-      const text = `Drained ${node.name}: ${result.migrated.length} migrated${failed.length ? `, ${failed.length} still there` : ''}.`
-        + relayed(result.anchoredConnections, node.name);
-      if (failed.length && dialog.open) {
-        view.say(text, true);
-        failures.append(...failed.map(([vm, reason]) => h('li', {}, h('strong', {}, vm), `: ${reason}`)));
-      } else {
-        dialog.close();
-        notify(text, failed.length > 0);
-      }
+      report(await task(`/v1/nodes/${encodeURIComponent(node.name)}/drain`, {}, show, 0));
     } catch (error) {
-      (dialog.open ? view.say : notify)(error.message, true);
+      notify(error.message, true); // beside its warnings, which name what has stayed
     } finally {
-      submit.disabled = false;
-      cancel.hidden = true;
+      dialog.close();
       changed();
     }
   };
   const dialog = modal(`Drain ${node.name}`, run,
     h('p', {class: 'wide'}, `The VMs of ${node.name} migrate to the other nodes, and it gets no new ones until you undrain it.`),
-    view.elements, failures,
+    view.elements,
     h('div', {class: 'wide bar'}, submit, cancel, h('button', {type: 'button', click: () => dialog.close()}, 'Close')));
 }

@@ -7,8 +7,13 @@ import {forRole, may, mayUse, withReserved} from './roles.js';
 
 const path = (name) => `/v1/networks/${encodeURIComponent(name)}`;
 
-const REMOVE = {title: 'Delete', applies: (network) => !network.members?.length && (!network.bridge || may('admin')),
-  warning: 'Stopped VMs that are connected to a network need it to start.', run: (network) => send('DELETE', path(network.name))};
+function usersOf({members = [], users = []}) {
+  return [...new Set([...users, ...members.map((vm) => vm.names[0])])].join(', ');
+}
+
+const REMOVE = {title: 'Delete', applies: (network) => !network.bridge || may('admin'),
+  obstacle: (network) => usersOf(network) && `it is in use by ${usersOf(network)}`,
+  warning: 'Its subnet becomes free for other networks.', run: (network) => send('DELETE', path(network.name))};
 
 /** Whether VMs can be connected to a network. */
 export const joinable = (network) => !network.damaged && !network.bridge;
@@ -61,6 +66,7 @@ const COLUMNS = [
   {title: 'Gateway', value: (network) => network.gateway},
   {title: 'Running VMs', kind: 'lines', value: (network) => network.members?.flatMap((vm) => [vm.address, ...vm.names]).join(' '),
     cell: (network) => network.members?.map((vm) => h('span', {}, h('code', {}, vm.address), ` ${vm.names.join(', ')}`))},
+  {title: 'Used by', kind: 'text', value: (network) => network.users?.join(', ')},
   {kind: 'actions', cell: (network) => [
     joinable(network) && may('operator') ? button('Connect a VM', () => connectDialog(network)) : null, actionButton(REMOVE, network)]},
 ];

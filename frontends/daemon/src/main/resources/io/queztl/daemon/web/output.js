@@ -6,6 +6,9 @@ import {button, h} from './page.js';
 const RETAINED_CHARACTERS = 500_000;
 const DRAW_MILLIS = 200;
 
+/** Strips escape sequences, which only a terminal can show. */
+export const printable = (text) => text.replace(/\x1b\[[0-9;?]*[A-Za-z]|\r/g, '');
+
 /** Follows the log until `gone` is aborted. */
 export function output(name, path, gone) {
   const view = h('pre', {class: 'screen', tabindex: 0});
@@ -15,8 +18,7 @@ export function output(name, path, gone) {
     timer = null;
     const atEnd = view.scrollHeight - view.scrollTop - view.clientHeight < 40;
     const wanted = filter.value.toLowerCase();
-    // Strip escape sequences, which only a terminal can show.
-    const shown = text.replace(/\x1b\[[0-9;?]*[A-Za-z]|\r/g, '').split('\n')
+    const shown = printable(text).split('\n')
       .filter((line) => line.toLowerCase().includes(wanted)).join('\n');
     // Appending preserves the user's selection.
     if (shown.startsWith(view.textContent)) {

@@ -1,4 +1,5 @@
 // Helpers for all pages. Data from VMs is inserted as text, never as markup.
+import {plain, sentence} from './wording.js';
 
 /** Creates an element from attributes, event handlers, and child elements or strings. */
 export function h(tag, attributes = {}, ...children) {
@@ -34,11 +35,43 @@ export const heading = (title, ...controls) => h('div', {class: 'bar heading'}, 
 
 const message = (text, kind) => document.getElementById('messages').appendChild(h('div', {class: kind}, text));
 
+function dismissible(content, kind) {
+  const line = message(h('span', {}, content), kind);
+  line.append(h('button', {type: 'button', class: 'quiet', 'aria-label': 'Dismiss', click: () => line.remove()}, '×'));
+  return line;
+}
+
 /** Shows a notification for a few seconds. */
 export function notify(text, bad = false) {
-  const line = message(text, bad ? 'bad' : '');
-  line.append(h('button', {type: 'button', class: 'quiet', 'aria-label': 'Dismiss', click: () => line.remove()}, '×'));
+  const line = dismissible(bad ? plain(text) : text, bad ? 'bad' : '');
   setTimeout(() => line.remove(), bad ? 15000 : 5000);
+}
+
+/** Shows warnings until the user dismisses them. */
+export const warn = (warnings = []) => warnings.forEach((text) => dismissible(`Warning: ${plain(text)}`, 'warning'));
+
+/** Shows the result of a task. */
+export const report = (task) => notify(sentence(task.summary));
+
+/** Counts what the user does. */
+let inputs = 0;
+['keydown', 'pointerdown', 'input', 'hashchange'].forEach((type) => window.addEventListener(type, () => { inputs += 1; }, true));
+
+/**
+ * Returns what shows the result of a slow action that begins now. It opens the result's page only if the user still
+ * waits for it, and otherwise offers a link: what the user is typing would go to another VM.
+ *
+ * @param waits by default, whether the user has done nothing since
+ */
+export function resultOpener(waits) {
+  const before = inputs;
+  return (address, task) => {
+    if (waits ? waits() : inputs === before) {
+      location.hash = address;
+    } else if (task) {
+      const line = dismissible([`${sentence(task.summary)} `, h('a', {href: address, click: () => line.remove()}, 'Open')], '');
+    }
+  };
 }
 
 /** Shows a notification while `work` runs, which receives a callback for its progress. */
@@ -145,6 +178,18 @@ export function vmLink(vm, all) {
 
 /** Whether a VM is known to have no process. */
 export const stopped = (vm) => ['created', 'ended', 'damaged'].includes(vm.state);
+
+/** The outcomes of a run whose status is that of its command, or of the signal that has ended it. */
+const ORDERLY = ['powered off', 'stopped'];
+const ENDINGS = {0: 'powered off', 130: 'stopped', 137: 'killed', 143: 'stopped'};
+
+/** How a VM's last run has ended, in a few words. */
+export function ending({outcome, status}) {
+  if (!ORDERLY.includes(outcome)) {
+    return outcome ?? 'unknown';
+  }
+  return outcome === 'stopped' ? outcome : ENDINGS[status] ?? `failed with status ${status}`;
+}
 
 /** An image's name without the default registry. */
 export const shortImage = (name) => name?.replace(/^docker\.io\/(library\/)?/, '');

@@ -3,7 +3,7 @@ import {send, task, vmPath} from './api.js';
 import {portsField} from './devices.js';
 import {field, form, hint, input, split} from './form.js';
 import {actionButton, list, titled} from './list.js';
-import {button, bytes, date, heading, keepCurrent, notify, vmAddress} from './page.js';
+import {button, bytes, date, heading, keepCurrent, report, vmAddress} from './page.js';
 import {mayUse, withReserved} from './roles.js';
 
 const path = (snapshot) => `/v1/snapshots/${encodeURIComponent(snapshot.name)}`;
@@ -11,16 +11,19 @@ const path = (snapshot) => `/v1/snapshots/${encodeURIComponent(snapshot.name)}`;
 const REMOVE = {title: 'Delete', applies: mayUse, warning: 'VMs that were restored from a snapshot do not need it.',
   run: (snapshot) => send('DELETE', path(snapshot))};
 
-const restore = (snapshot) => form(`Restore ${snapshot.name} as a new VM`, 'Restore', async ({name, ports}, progress) => {
-  location.hash = vmAddress((await task(`${path(snapshot)}/restore`, {name, ports: split(ports)}, progress)).vm);
+const restore = (snapshot) => form(`Restore ${snapshot.name} as a new VM`, 'Restore', async ({name, ports}, progress, open) => {
+  const done = await task(`${path(snapshot)}/restore`, {name, ports: split(ports)}, progress);
+  open(vmAddress(done.result.vm), done);
 }, field('Name', input('name', {placeholder: 'generated'})), portsField({placeholder: "the snapshot's"}));
 
 const rollBack = (vm, snapshot) => form(`Roll ${vm.name} back to ${snapshot.name}`, 'Roll back', async (_, progress) => {
-  await task(`${vmPath(vm)}/rollback`, {snapshot: snapshot.name}, progress);
-  notify(`Rolled ${vm.name} back to ${snapshot.name}.`);
+  report(await task(`${vmPath(vm)}/rollback`, {snapshot: snapshot.name}, progress));
 }, hint(`Everything that the guest has written since ${date(snapshot.taken)} is deleted, except in folder volumes and shared folders.`));
 
-/** The list; with a VM, only the snapshots that were taken under its name. */
+const rollBackOf = (vm) => ({title: 'Roll back', run: (snapshot) => rollBack(vm, snapshot),
+  obstacle: () => vm.cannot?.rollBack && `${vm.name} stays as it is, because ${vm.cannot.rollBack}; restore the snapshot as a new VM`});
+
+/** The list; with a VM, only the snapshots that were taken of it. */
 export async function snapshotList(vm, gone) {
   const table = list(vm ? `snapshots of ${vm.name}` : 'snapshots', {
     columns: [
@@ -29,14 +32,14 @@ export async function snapshotList(vm, gone) {
       {title: 'Taken', value: (each) => each.taken, cell: (each) => date(each.taken)},
       {title: 'Size', kind: 'number', value: (each) => each.bytes, cell: (each) => bytes(each.bytes)},
       {kind: 'actions', cell: (each) => (mayUse(each) ? [
-        vm?.id && mayUse(vm) ? button('Roll back', () => rollBack(vm, each)) : null,
+        vm?.id && mayUse(vm) ? actionButton(rollBackOf(vm), each) : null,
         button('Restore', () => restore(each)), actionButton(REMOVE, each)] : null)},
     ].filter(Boolean),
     bulk: [REMOVE],
     empty: 'No snapshots yet. The button Snapshot of a running VM takes one.',
   });
   const mark = withReserved('snapshots');
-  const load = async () => [(await send('GET', '/v1/snapshots').then(mark)).filter((each) => !vm || each.vm === vm.name)];
+  const load = async () => [(await send('GET', '/v1/snapshots').then(mark)).filter((each) => !vm || (vm.id ? each.vmId === vm.id : !each.vmId && each.vm === vm.name))];
   await keepCurrent(load, table.show, 10000, gone);
   return table.element;
 }

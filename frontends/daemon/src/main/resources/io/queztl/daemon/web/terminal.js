@@ -4,6 +4,7 @@ import {FitAddon} from './xterm/addon-fit.mjs';
 import {socket} from './api.js';
 import {input} from './form.js';
 import {h} from './page.js';
+import {plain} from './wording.js';
 
 /** The keys that a phone's keyboard lacks. */
 const KEYS = {'Esc': '\x1b', 'Tab': '\t', '^C': '\x03', '^D': '\x04', '←': '\x1b[D', '↓': '\x1b[B', '↑': '\x1b[A', '→': '\x1b[C'};
@@ -43,7 +44,7 @@ function terminal(address, verb, fields, gone) {
     };
     wire.onclose = (event) => {
       status.textContent = 'not connected';
-      screen.write(`\r\n\x1b[33m${error || event.reason || 'not connected'}\x1b[0m\r\n`);
+      screen.write(`\r\n\x1b[33m${plain(error || event.reason || 'not connected')}\x1b[0m\r\n`);
     };
   }
 

@@ -15,7 +15,8 @@ export const allVolumes = (query = '', incomplete = () => {}) => send('GET', `/v
   return send('GET', `/v1/volumes?${query}`);
 });
 
-const REMOVE = {title: 'Delete', role: 'admin', applies: (volume) => volume.users?.length === 0, warning: 'A volume is deleted with its data.',
+const REMOVE = {title: 'Delete', role: 'admin', applies: (volume) => volume.users, warning: 'A volume is deleted with its data.',
+  obstacle: ({users}) => users.length > 0 && `it is in use by ${users.join(', ')}`,
   run: (volume) => send('DELETE', path(volume))};
 
 function create() {

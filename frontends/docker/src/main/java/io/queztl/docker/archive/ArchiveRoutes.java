@@ -227,9 +227,9 @@ public final class ArchiveRoutes {
             boolean replaced =
                     pending.find(bare) instanceof FileNode file
                             && file.kind() != FileNode.Kind.DIRECTORY;
-            try (DiskFolder disk = DiskFolder.open(RootDisk.existing(container.vm().folder()));
-                    OutputStream out = exchange.stream("application/x-tar", PATH_STAT + stat);
-                    TarArchiveOutputStream tar = DiskFolder.archive(out)) {
+            try (DiskFolder disk = DiskFolder.open(RootDisk.existing(container.vm().folder()))) {
+                TarArchiveOutputStream tar =
+                        DiskFolder.archive(exchange.stream("application/x-tar", PATH_STAT + stat));
                 MountedFiles mounted = new MountedFiles(container, containers.volumes().service());
                 if (!replaced && !mounted.covers(bare)) {
                     disk.copy(bare, name.isEmpty() ? "." : name, tar, entry -> {});
@@ -238,10 +238,10 @@ public final class ArchiveRoutes {
                     mounted.copy(bare, name.isEmpty() ? "." : name, tar);
                 }
                 pending.copy(bare, name.isEmpty() ? "." : name, tar);
+                tar.close(); // only after a success: a client stops reading at the archive's end
             }
             return;
         }
-        // Closed only after a success: the client must not take a part for the whole.
         OutputStream out = exchange.stream("application/x-tar", PATH_STAT + stat);
         int status =
                 containers.runScript(
@@ -254,17 +254,17 @@ public final class ArchiveRoutes {
         if (status != 0) {
             throw new IOException("the guest's tar failed");
         }
-        out.close();
     }
 
     /** Sends all files of a container. */
     private void export(HttpExchange exchange) throws DockerException, IOException {
         Container container = containers.get(exchange);
         try (ContainerDisk at = ContainerDisk.of(containers, container);
-                DiskFolder disk = at.open();
-                OutputStream out = exchange.stream("application/octet-stream");
-                TarArchiveOutputStream tar = DiskFolder.archive(out)) {
+                DiskFolder disk = at.open()) {
+            TarArchiveOutputStream tar =
+                    DiskFolder.archive(exchange.stream("application/octet-stream"));
             disk.copy("/", "", tar, entry -> {});
+            tar.close(); // only after a success, as above
         }
     }
 

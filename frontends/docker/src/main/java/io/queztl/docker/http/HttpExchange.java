@@ -41,6 +41,7 @@ public final class HttpExchange {
     private final List<String> warnings = new ArrayList<>();
     private boolean answered;
     private boolean last;
+    private volatile boolean chunked;
 
     private HttpExchange(HttpConnection connection, RequestHead head) throws RequestException {
         this.connection = connection;
@@ -253,8 +254,9 @@ public final class HttpExchange {
     }
 
     /**
-     * Starts a chunked response. The headers are sent at once, since clients wait for them. The
-     * caller closes the stream.
+     * Starts a chunked response. The headers are sent at once, since clients wait for them. Closing
+     * the stream does nothing: the response is complete only when its handler has returned without
+     * an exception, so that a client never takes a part for the whole.
      */
     public OutputStream stream(String type, String... headers) throws IOException {
         last = true; // from now on the connection is read only to detect a disconnect
@@ -264,9 +266,8 @@ public final class HttpExchange {
         all[2] = "Connection: close";
         System.arraycopy(headers, 0, all, 3, headers.length);
         head(200, all);
+        chunked = true;
         return new OutputStream() {
-            private boolean closed;
-
             @Override
             public void write(int b) throws IOException {
                 write(new byte[] {(byte) b}, 0, 1);
@@ -281,15 +282,14 @@ public final class HttpExchange {
                             StandardCharsets.US_ASCII.encode("\r\n"));
                 }
             }
-
-            @Override
-            public void close() throws IOException {
-                if (!closed) {
-                    closed = true;
-                    connection.write("0\r\n\r\n");
-                }
-            }
         };
+    }
+
+    /** Ends the response of a handler that has succeeded. */
+    void complete() throws IOException {
+        if (chunked) {
+            connection.write("0\r\n\r\n");
+        }
     }
 
     /**

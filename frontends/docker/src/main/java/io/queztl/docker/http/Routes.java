@@ -118,6 +118,7 @@ public final class Routes {
             if (!interceptor.answer(exchange, path)) {
                 find(exchange, path).handle(exchange);
             }
+            exchange.complete();
             return;
         } catch (DockerException e) {
             refusal = e;

@@ -103,7 +103,7 @@ public final class Networks {
 
     /** Deletes a network, or fails if a VM is connected to it. */
     void remove(NetworkInfo network) {
-        (network.spansCluster() ? cluster.get() : service).remove(network.name());
+        (network.spansCluster() ? cluster.get() : service).remove(network.name(), true);
         report(network, "destroy", Map.of());
     }
 

@@ -7,6 +7,7 @@ import io.queztl.docker.image.StoredImages;
 import io.queztl.docker.testcontainers.BuiltinContainers;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.net.StandardProtocolFamily;
 import java.net.URLEncoder;
 import java.net.UnixDomainSocketAddress;
@@ -88,6 +89,24 @@ class RoutesTest {
         assertThat(ask(routes, "GET %s HTTP/1.1\r\n\r\n".formatted(path)))
                 .startsWith("HTTP/1.1 " + status)
                 .contains(text);
+    }
+
+    @Test
+    void streamedResponse_endsOnlyAfterASuccess() throws Exception {
+        Routes routes = new Routes();
+        routes.add(
+                "GET",
+                "/stream",
+                exchange -> {
+                    try (OutputStream out = exchange.stream("text/plain")) {
+                        out.write('a');
+                        if (exchange.flag("fail")) {
+                            throw new IOException("unreadable");
+                        }
+                    }
+                });
+        assertThat(ask(routes, "GET /stream HTTP/1.1\r\n\r\n")).endsWith("a\r\n0\r\n\r\n");
+        assertThat(ask(routes, "GET /stream?fail=1 HTTP/1.1\r\n\r\n")).endsWith("1\r\na\r\n");
     }
 
     @Test

@@ -78,6 +78,11 @@ public record BackupPlace(String location, Map<String, Secret> variables) {
         return Sha256.hex(toString().replaceAll("/\\.(?=/|$)", "").replaceAll("/+(?=/|$)", ""));
     }
 
+    /** Returns it as it is listed. */
+    public BackupPlace withoutSecrets() {
+        return new BackupPlace(toString(), Map.of());
+    }
+
     /** Returns the location without secrets. */
     @Override
     public String toString() {

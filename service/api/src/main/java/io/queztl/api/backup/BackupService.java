@@ -89,7 +89,8 @@ public interface BackupService {
     /**
      * Deletes the backups that a retention does not keep, and returns their names.
      *
-     * @param vm the name or id that a VM has in its backups; null for all VMs
+     * @param vm the name or id of a VM, or that which a deleted one has in its backups; null for
+     *     all VMs
      */
     List<String> prune(
             @Nullable String vm,
@@ -109,7 +110,10 @@ public interface BackupService {
     /** Undoes {@link #protect}, and removes the marks that killed readers have left in restic. */
     void unprotect(List<String> backups, BackupPlace place) throws InterruptedException;
 
-    /** Sets a schedule for this node or its whole cluster, and returns its name. */
+    /**
+     * Sets a schedule for this node or its whole cluster, and returns its name. It covers the VMs
+     * that have the given names now, whatever they are named later.
+     */
     String setSchedule(ScheduleRequest request, Consumer<String> progress)
             throws InterruptedException;
 

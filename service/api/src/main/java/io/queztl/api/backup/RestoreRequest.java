@@ -16,7 +16,9 @@ import org.jspecify.annotations.Nullable;
  * @param name another name for the only VM
  * @param suffix makes copies, whose VMs, volumes and networks have it after their names
  * @param useVolumes volumes that exist are used as they are, and not restored
- * @param start starts the VMs, each after those that it depends on in its Compose project
+ * @param start starts the only VM; of several, those that were running, each after those that it
+ *     depends on in its Compose project
+ * @param hostAccess allows VMs that use folders, sockets and other things of this host
  */
 public record RestoreRequest(
         List<String> backups,
@@ -26,7 +28,8 @@ public record RestoreRequest(
         @Nullable String name,
         @Nullable String suffix,
         boolean useVolumes,
-        boolean start) {
+        boolean start,
+        boolean hostAccess) {
     /** Refuses components that contradict each other. */
     public RestoreRequest {
         backups = backups.stream().distinct().toList();
@@ -49,7 +52,12 @@ public record RestoreRequest(
     /** Returns the request for one backup. */
     public static RestoreRequest of(String backup, @Nullable String name) {
         return new RestoreRequest(
-                List.of(backup), List.of(), false, null, name, null, false, false);
+                List.of(backup), List.of(), false, null, name, null, false, false, false);
+    }
+
+    /** Returns whether it names exactly one backup or VM. */
+    public boolean isSingle() {
+        return backups.size() == 1 && labels.isEmpty();
     }
 
     /** Parses a time such as {@code 2026-03-01T12:00:00Z}; a date means its start in UTC. */

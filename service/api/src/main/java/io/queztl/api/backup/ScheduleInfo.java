@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param succeeded when its last successful backup began
  * @param problem why the last attempt has failed; null if it has not
  * @param schedule its name; null if it cannot be read, like the selection
+ * @param selection with the names that its VMs have now
  * @param verifyEverySeconds null if it does not verify
  * @param verified when the last verification began that found the VM's backups intact
  */

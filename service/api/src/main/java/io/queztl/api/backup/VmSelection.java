@@ -8,7 +8,7 @@ import java.util.Map;
 /**
  * Chooses what is backed up: the VMs that are named, and those that have all the labels.
  *
- * @param vms names, which need not be in use
+ * @param vms names
  * @param labels each {@code KEY=VALUE}, or {@code KEY} for any value
  * @param all every VM whose data matters, and in a cluster its configuration
  * @param cluster the cluster's configuration

@@ -1,6 +1,9 @@
 package io.queztl.api.cluster;
 
+import io.queztl.api.task.Warnings;
 import java.util.List;
+import java.util.Locale;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -60,6 +63,54 @@ public record MigrationResult(
                 downtimeMicros,
                 sentBytes,
                 rounds,
-                anchoredConnections);
+                anchoredConnections,
+                warnings);
+    }
+
+    /** Describes the migration, or only its check, without a full stop. */
+    public String summary(boolean check) {
+        if (check) {
+            return "%s can migrate to %s".formatted(vm, target == null ? "a new process" : target);
+        }
+        return String.format(
+                Locale.ROOT,
+                "%s migrated %s in %.1f s: %.1f MiB sent, %s",
+                vm,
+                leavesNode() ? "from %s to %s".formatted(source, target) : "to a new process",
+                totalMillis / 1000.0,
+                sentBytes / (double) (1 << 20),
+                live
+                        ? String.format(Locale.ROOT, "downtime %.1f ms", downtimeMicros / 1000.0)
+                        : "not running");
+    }
+
+    private boolean leavesNode() {
+        return target != null && !target.equals(source);
+    }
+
+    /** Reports its {@link Warnings} as lines of progress. */
+    public void warn(Consumer<String> progress) {
+        warnOfChanges(progress);
+        if (source != null && leavesNode()) {
+            warnOfRelay(source, anchoredConnections, progress);
+        }
+    }
+
+    void warnOfChanges(Consumer<String> progress) {
+        warnings.forEach(
+                change -> Warnings.to(progress).accept("VM '%s': %s".formatted(vm, change)));
+    }
+
+    static void warnOfRelay(String node, int connections, Consumer<String> progress) {
+        if (connections > 0) {
+            Warnings.to(progress)
+                    .accept(
+                            "%s still relays %d open %s to the outside; switching it off resets %s"
+                                    .formatted(
+                                            node,
+                                            connections,
+                                            connections == 1 ? "connection" : "connections",
+                                            connections == 1 ? "that connection" : "them"));
+        }
     }
 }

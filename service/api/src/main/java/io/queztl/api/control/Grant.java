@@ -8,18 +8,25 @@ import static io.queztl.linux.AccessRules.NEW;
 import static io.queztl.linux.AccessRules.OWN;
 
 import io.queztl.base.files.RuntimeFolder;
+import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import io.queztl.linux.AccessRules;
 import io.queztl.linux.Log;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -53,6 +60,7 @@ final class Grant implements AutoCloseable {
     Grant(RuntimeFolder sockets, String vm, String command, Map<String, ?> arguments) {
         try {
             if (rules(sockets, vm, command, arguments) instanceof AccessRules rules) {
+                rules.note(Json.write(Map.of("command", command, "arguments", arguments)));
                 // A temporary file's random name would cost the start of SecureRandom.
                 Path made =
                         Files.createDirectories(sockets.grants())
@@ -98,6 +106,38 @@ final class Grant implements AutoCloseable {
                     to(sockets, vm).allowName(CONNECT | KEEP, sockets.socket(vm), "");
             default -> null;
         };
+    }
+
+    /**
+     * Returns the requests for which clients hold a grant to a VM. For another process than theirs.
+     */
+    static List<Operation<?>> held(RuntimeFolder sockets, String vm)
+            throws IOException, ControlException {
+        List<Operation<?>> requests = new ArrayList<>();
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(sockets.grants())) {
+            for (Path file : files) {
+                if (file.getFileName().toString().matches(Pattern.quote(vm) + "--?[0-9]+")) {
+                    for (String note : notesIfHeld(file)) {
+                        JsonObject request = ControlConnection.message(note);
+                        requests.add(
+                                Operations.read(
+                                        request.requiredText("command"),
+                                        request.object("arguments")));
+                    }
+                }
+            }
+        }
+        return requests;
+    }
+
+    private static List<String> notesIfHeld(Path file) throws IOException {
+        try (FileChannel grant = FileChannel.open(file)) {
+            return grant.tryLock(0, Long.MAX_VALUE, true) == null
+                    ? AccessRules.notes(Channels.newInputStream(grant).readAllBytes())
+                    : List.of();
+        } catch (NoSuchFileException e) {
+            return List.of(); // It has just ended.
+        }
     }
 
     /** The first rule names the socket, and so the runner. */

@@ -697,16 +697,44 @@ public sealed interface Operation<R extends Record> {
      */
     record CheckpointFile(String file, @Nullable String since, boolean overBacking) {}
 
-    /** The answer to {@link Checkpoint}, with what it has done of the request. */
-    record Frozen(List<FrozenFile> files, boolean guestFrozen, boolean paused) {}
+    /**
+     * The answer to {@link Checkpoint}, with what it has done of the request.
+     *
+     * @param position that of its instant; null unless the disks are mirrored
+     */
+    record Frozen(
+            List<FrozenFile> files,
+            boolean guestFrozen,
+            boolean paused,
+            Mirroring.@Nullable Position position) {}
+
+    /**
+     * Mirrors the disks to other nodes, if that has not begun, and returns the mirror's state.
+     *
+     * @param writer another process only returns its state; null for any
+     * @param holders null to leave them
+     * @param counted likewise
+     */
+    record Mirror(
+            @Nullable String writer,
+            @Nullable List<Mirroring.Holder> holders,
+            Mirroring.@Nullable Counted counted)
+            implements Operation<Mirroring.Status> {
+        @Override
+        public Class<Mirroring.Status> result() {
+            return Mirroring.Status.class;
+        }
+    }
 
     /**
      * A frozen disk, or the firmware's variables.
      *
      * @param stamp changes with the content
      * @param incremental whether only the units that were written since the given stamp are offered
+     * @param disk its number in the mirror's changes; null for the variables
      */
-    record FrozenFile(String file, long size, String stamp, boolean incremental) {}
+    record FrozenFile(
+            String file, long size, String stamp, boolean incremental, @Nullable Integer disk) {}
 
     /**
      * The answer to {@link Exec}.

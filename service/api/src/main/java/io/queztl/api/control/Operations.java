@@ -61,6 +61,7 @@ public final class Operations {
         all.put("migration cancel", Operation.MigrationCancel.class);
         all.put("migration finish", Operation.MigrationFinish.class);
         all.put("checkpoint", Operation.Checkpoint.class);
+        all.put("mirror", Operation.Mirror.class);
         all.put("resume exec", Operation.ResumeExec.class);
         return all;
     }

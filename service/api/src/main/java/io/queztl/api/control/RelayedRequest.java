@@ -60,6 +60,12 @@ public final class RelayedRequest {
         }
     }
 
+    /** Returns the requests to a runner for which clients hold a grant. */
+    public static List<Operation<?>> granted(RuntimeFolder sockets, long runner)
+            throws IOException, ControlException {
+        return Grant.held(sockets, nameOf(runner, sockets));
+    }
+
     private static String line(InputStream in) throws IOException {
         ByteArrayOutputStream line = new ByteArrayOutputStream();
         for (int next = in.read(); next >= 0 && next != '\n'; next = in.read()) {

@@ -70,13 +70,22 @@ public interface NetworkService {
     /** The networks that have no running VM and are not {@linkplain #referenced referenced}. */
     List<NetworkInfo> unused();
 
+    /** The names of the persistent VMs, running or not, that are configured to join a network. */
+    List<String> users(String network);
+
     /**
      * Deletes a network, which may be damaged.
      *
+     * @param despiteStopped true to delete it although stopped VMs need it, as Docker does
      * @return its name
-     * @throws CommandException if it does not exist, or a running VM is in it
+     * @throws CommandException if it does not exist, or a VM uses it
      */
-    String remove(String network);
+    String remove(String network, @Nullable Boolean despiteStopped);
+
+    /** Deletes a network that no VM, running or stopped, uses; returns its name. */
+    default String remove(String network) {
+        return remove(network, false);
+    }
 
     /**
      * Connects a running or stopped VM to a network. The connection also applies to later starts.

@@ -187,6 +187,21 @@ public sealed interface Guest {
                     otherLinux);
         }
 
+        /** Returns a copy with other overrides. */
+        public Image with(ImageOverrides other) {
+            return new Image(
+                    image,
+                    pull,
+                    persist,
+                    init,
+                    command,
+                    other,
+                    surroundings,
+                    hostName,
+                    publishAll,
+                    linux);
+        }
+
         /** Returns a copy with another container setup. */
         public Image with(ContainerSetup other) {
             return new Image(

@@ -34,10 +34,14 @@ public record PlacementSpec(
         /** It starts elsewhere once its old process can no longer write to its disks. */
         ON,
         /** The same, also with disks that only the lease protects from a second writer. */
-        UNFENCED;
+        UNFENCED,
+        /**
+         * Like {@link #ON}, but flushes wait for no other node, and a failover loses the latest.
+         */
+        CHECKPOINTS;
 
         /**
-         * Reads {@code on}, {@code off} or {@code unfenced}.
+         * Reads {@code on}, {@code off}, {@code unfenced} or {@code checkpoints}.
          *
          * @throws CommandException if it is anything else
          */
@@ -46,9 +50,10 @@ public record PlacementSpec(
                 case "off" -> OFF;
                 case "on" -> ON;
                 case "unfenced" -> UNFENCED;
+                case "checkpoints" -> CHECKPOINTS;
                 default ->
                         throw CommandException.usage(
-                                "invalid value '%s' for ha; expected 'on', 'off' or 'unfenced'."
+                                "invalid value '%s' for ha; expected 'on', 'off', 'unfenced' or 'checkpoints'."
                                         .formatted(text));
             };
         }
@@ -70,6 +75,11 @@ public record PlacementSpec(
     /** Returns whether {@link #ha} is not off. */
     public boolean failsOver() {
         return ha != Ha.OFF;
+    }
+
+    /** Returns whether its flushes wait until a failover would keep them. */
+    public boolean isSynchronous() {
+        return failsOver() && ha != Ha.CHECKPOINTS;
     }
 
     /** Returns whether labels, affinity or anti-affinity limit the choice of nodes. */

@@ -78,13 +78,19 @@ public record Volume(
             throw usage(
                     "cannot mount %s at '%s': the path must start with /.".formatted(folder, path));
         }
-        checkBelowRoot(path);
+        checkMountPoint(path);
         return new Volume(folder, path, writable, true, null);
     }
 
-    private static void checkBelowRoot(String path) {
+    private static void checkMountPoint(String path) {
         if (Path.of("/", path.replaceAll("[^/.]", "x")).normalize().getNameCount() == 0) {
             throw usage("--volume: cannot mount over the guest's root; name a path below it.");
+        }
+        Path plain = Path.of(path.replaceAll("[^!-~]", "?")).normalize();
+        if (plain.startsWith("/proc") || Set.of("/sys", "/dev").contains(plain.toString())) {
+            throw usage(
+                    "--volume: cannot mount at %s, where the guest's kernel has its own files; choose another path."
+                            .formatted(path));
         }
     }
 
@@ -145,7 +151,7 @@ public record Volume(
             }
             path = path.substring(0, options);
         }
-        checkBelowRoot(path);
+        checkMountPoint(path);
         return new Volume(sources.apply(text.substring(0, colon)), path, writable, copy, null)
                 .beneath(subpath);
     }

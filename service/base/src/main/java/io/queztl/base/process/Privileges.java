@@ -24,6 +24,7 @@ import org.jspecify.annotations.Nullable;
 public final class Privileges {
     private static volatile @Nullable Home home;
     private static volatile @Nullable String level;
+    private static volatile @Nullable Broker confinedBy;
 
     // All guarded by the class.
     private static boolean prepared;
@@ -87,6 +88,11 @@ public final class Privileges {
         return home instanceof Home own && startBroker(own) == null ? broker : null;
     }
 
+    /** Returns the broker once the process depends on it; otherwise null. */
+    public static @Nullable Broker confinedBy() {
+        return confinedBy;
+    }
+
     /** Installs the system call filter. The process can start no programs afterwards. */
     public static synchronized void drop() {
         if (filtered || !(home instanceof Home own)) {
@@ -108,10 +114,9 @@ public final class Privileges {
      * Confines this process for good; later calls do nothing.
      *
      * @param needs adds the rules that go beyond those of the JVM
-     * @param writesShares whether a guest sets the attributes of files
      * @throws CommandException if the mode is strict, and something is missing
      */
-    public static synchronized void confine(Consumer<AccessRules> needs, boolean writesShares) {
+    public static synchronized void confine(Consumer<AccessRules> needs) {
         if (level != null || !(home instanceof Home own)) {
             return;
         }
@@ -122,16 +127,11 @@ public final class Privileges {
                     && broker instanceof Broker started
                     && rules instanceof AccessRules all) {
                 needs.accept(all);
-                boolean anyAttributes = writesShares && !isStrict();
                 FileTrees.expectRefusals();
-                int free = started.confine(all, ConfinementMode.landlockAbi(), anyAttributes);
+                int free = started.confine(all, ConfinementMode.landlockAbi());
+                confinedBy = started;
                 if (free == 0) {
-                    level =
-                            isStrict()
-                                    ? "strict"
-                                    : anyAttributes
-                                            ? "on, except for the attributes of files"
-                                            : "on";
+                    level = isStrict() ? "strict" : "on";
                     return;
                 }
                 lack =

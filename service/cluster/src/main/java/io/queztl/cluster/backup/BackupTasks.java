@@ -5,6 +5,8 @@ import io.queztl.api.backup.BackupInfo;
 import io.queztl.api.backup.BackupPlace;
 import io.queztl.api.backup.Retention;
 import io.queztl.api.cluster.ClusterStatus;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
 import io.queztl.base.process.NodeLog;
 import io.queztl.cluster.backup.Places.Mode;
 import io.queztl.cluster.member.Cluster;
@@ -14,7 +16,6 @@ import io.queztl.store.backup.BackupWriter;
 import io.queztl.store.backup.DamagedBackupException;
 import io.queztl.store.backup.Pruner;
 import io.queztl.store.backup.Repository;
-import io.queztl.store.backup.ScheduleBook;
 import io.queztl.store.backup.Verifier;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.StoredVm;
@@ -22,7 +23,6 @@ import java.io.IOException;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -40,7 +40,7 @@ final class BackupTasks {
     private final Node node;
     private final Members members;
     private final Places places;
-    private final SharedBook book;
+    private final ScheduleStore book;
     private final Results results;
     private final InstantSource clock;
     private final NodeLog log;
@@ -53,7 +53,7 @@ final class BackupTasks {
             Node node,
             Members members,
             Places places,
-            SharedBook book,
+            ScheduleStore book,
             Results results,
             InstantSource clock,
             NodeLog log) {
@@ -87,7 +87,7 @@ final class BackupTasks {
     private BackupInfo take(
             StoredVm vm,
             Repository repository,
-            @Nullable String schedule,
+            BackupWriter.@Nullable Schedule schedule,
             boolean full,
             BackupJob job,
             Consumer<String> warnings)
@@ -119,7 +119,7 @@ final class BackupTasks {
                 (repository, _) -> takeCluster(repository, null));
     }
 
-    private BackupInfo takeCluster(Repository repository, @Nullable String schedule)
+    private BackupInfo takeCluster(Repository repository, BackupWriter.@Nullable Schedule schedule)
             throws IOException, InterruptedException {
         ClusterStore store = members.require().store();
         if (!(node.cluster().status() instanceof ClusterStatus status)) {
@@ -134,10 +134,17 @@ final class BackupTasks {
         }
     }
 
-    /** See {@link Scheduler.Task}. */
-    void run(Duty duty, boolean verification, BackupJob job) throws InterruptedException {
+    /** Does a {@link Scheduler.Task}, and returns a sentence about its result. */
+    String run(Duty duty, boolean verification, BackupJob job, Consumer<String> warnings)
+            throws InterruptedException {
         Target target = duty.target();
         BackupPlace place = duty.plan().place();
+        if (duty.entry().lacksSecrets()) {
+            throw new CommandException(
+                    ErrorCode.UNAVAILABLE,
+                    "cannot open %s: no node that answers has its secrets; start the other nodes, or set schedule '%s' again with --replace."
+                            .formatted(place, duty.schedule()));
+        }
         if (verification) {
             places.run(
                     job,
@@ -145,53 +152,55 @@ final class BackupTasks {
                     place,
                     Mode.UNCACHED,
                     (repository, _) -> verify(target, repository));
-            return;
+            return "the backups in %s are intact.".formatted(place);
         }
-        places.run(
+        return places.run(
                 job,
                 action(target.name()),
                 place,
                 Mode.EXISTING,
                 (repository, _) -> {
-                    log.accept("took backup %s.".formatted(take(duty, repository, job).name()));
-                    return applyRetention(duty, repository);
+                    String name = take(duty, repository, job, warnings).name();
+                    log.accept("took backup %s.".formatted(name));
+                    int deleted = applyRetention(duty, repository, warnings).size();
+                    return "created backup %s in %s%s."
+                            .formatted(
+                                    name,
+                                    place,
+                                    deleted == 0 ? "" : ", and deleted " + deleted + " expired");
                 });
     }
 
-    private BackupInfo take(Duty duty, Repository repository, BackupJob job)
+    private BackupInfo take(
+            Duty duty, Repository repository, BackupJob job, Consumer<String> warnings)
             throws IOException, InterruptedException {
         Target target = duty.target();
         if (target.isCluster()) {
-            return takeCluster(repository, duty.schedule());
+            return takeCluster(repository, duty.owner());
         }
         StoredVm vm = local.store().get(target.id());
-        return take(vm, repository, duty.schedule(), false, job, clause -> log.warn(clause + "."));
+        return take(vm, repository, duty.owner(), false, job, warnings);
     }
 
-    /** The backups of other schedules stay, also after those are removed. */
-    private List<String> applyRetention(Duty duty, Repository repository) throws IOException {
+    /** Backups that were taken by hand or by other schedules stay, also after those are removed. */
+    private List<String> applyRetention(Duty duty, Repository repository, Consumer<String> warnings)
+            throws IOException, InterruptedException {
         if (!(duty.plan().keep() instanceof Retention keep)) {
             return List.of();
         }
-        book.exchange();
-        ScheduleBook current = book.read();
-        if (!current.change(duty.schedule()).equals(duty.change())) {
-            return List.of(); // the user may have lengthened it
+        try {
+            if (!book.latest().change(duty.schedule()).equals(duty.change())) {
+                return List.of(); // the user may have lengthened it
+            }
+        } catch (CommandException e) {
+            warnings.accept(
+                    "no backup expires while schedule '%s' cannot be confirmed: %s"
+                            .formatted(duty.schedule(), e.getMessage())
+                            .replaceFirst("\\.$", ""));
+            return List.of();
         }
-        Map<String, ScheduleBook.Plan> others = current.plans();
-        others.remove(duty.schedule());
-        others.values().removeIf(plan -> !plan.place().key().equals(duty.plan().place().key()));
-        // One that names no schedule may be another's, too, taken by an earlier version.
-        boolean shared = others.values().stream().anyMatch(duty.target()::isIn);
-        Pruner pruner = new Pruner(repository, clause -> log.warn(clause + "."));
-        return pruner.delete(
-                pruner.expired(
-                        duty.target().id(),
-                        keep,
-                        backup ->
-                                backup.schedule() == null
-                                        ? !shared
-                                        : duty.schedule().equals(backup.schedule())));
+        Pruner pruner = new Pruner(repository, warnings);
+        return pruner.delete(pruner.expired(duty.target().id(), keep, duty.owner()::owns));
     }
 
     private static boolean verify(Target target, Repository repository) throws IOException {

@@ -1,7 +1,6 @@
 package io.queztl.cluster.backup;
 
 import io.queztl.api.Node;
-import io.queztl.api.VmRef;
 import io.queztl.api.backup.BackupFile;
 import io.queztl.api.backup.BackupInfo;
 import io.queztl.api.backup.BackupPath;
@@ -13,31 +12,34 @@ import io.queztl.api.backup.ScheduleInfo;
 import io.queztl.api.backup.ScheduleRequest;
 import io.queztl.api.backup.VmSelection;
 import io.queztl.api.control.VmStream;
+import io.queztl.api.task.TaskLog;
+import io.queztl.api.task.Warnings;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.process.NodeLog;
 import io.queztl.cluster.backup.Places.Mode;
 import io.queztl.cluster.member.Cluster;
+import io.queztl.cluster.member.ClusterPart;
 import io.queztl.node.LocalNode;
 import io.queztl.node.VmRegistry;
+import io.queztl.store.backup.KnownPlaces;
 import io.queztl.store.backup.Pruner;
 import io.queztl.store.backup.Repository;
-import io.queztl.store.backup.ScheduleBook;
 import io.queztl.store.backup.Storages;
 import io.queztl.store.backup.Verifier;
 import java.io.IOException;
 import java.time.InstantSource;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeMap;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -50,13 +52,15 @@ public final class Backups implements BackupService, AutoCloseable {
     private final NodeLog log;
     private final InstantSource clock;
     private final Members members;
-    private final SharedBook book;
+    private final ScheduleStore book;
     private final Places places;
     private final BackupTasks tasks;
     private final Schedules schedules;
+    private final ScheduleEditor editor;
     private final Scheduler scheduler;
     private final Semaphore wakeUps = new Semaphore(0);
-    private final List<Thread> threads = new CopyOnWriteArrayList<>();
+    private volatile @Nullable Thread thread;
+    private volatile TaskLog taskLog = TaskLog.NONE;
 
     /**
      * What backups need of a cluster.
@@ -85,23 +89,41 @@ public final class Backups implements BackupService, AutoCloseable {
         this.log = log;
         Results results = new Results(local.home());
         members = new Members(local.home(), membership);
-        book = new SharedBook(local.home(), members, wakeUps::release);
+        book = new ScheduleStore(local.home(), members, wakeUps::release);
         places = new Places(storages, clock, book, members);
         tasks = new BackupTasks(local, node, members, places, book, results, clock, log);
         schedules = new Schedules(local.store(), members, book, results, clock);
-        scheduler = new Scheduler(schedules::duties, tasks::run, book, results, clock, log);
+        editor = new ScheduleEditor(node, members, book, this::prepare, clock);
+        scheduler = new Scheduler(schedules::duties, this::runTask, book, results, clock, log);
     }
 
-    /** Starts to follow the schedules. */
-    public void start() {
-        Thread.Builder builder = Thread.ofPlatform().daemon().name("queztl-schedules");
-        threads.add(builder.start(() -> scheduler.run(wakeUps)));
-        threads.add(builder.start(() -> book.run(log)));
+    private void runTask(Duty duty, boolean verification, BackupJob job)
+            throws InterruptedException {
+        taskLog.run(
+                verification ? "verify backups" : "backup",
+                duty.target().name(),
+                "schedule " + duty.schedule(),
+                progress ->
+                        tasks.run(
+                                duty,
+                                verification,
+                                job,
+                                warnings(progress).andThen(clause -> log.warn(clause + "."))));
+    }
+
+    /** Starts to follow the schedules, and lists their work as tasks. */
+    public void start(TaskLog listed) {
+        taskLog = listed;
+        thread =
+                Thread.ofPlatform()
+                        .daemon()
+                        .name("queztl-schedules")
+                        .start(() -> scheduler.run(wakeUps));
     }
 
     /** Does what is due now, and waits for it; for a caller that does not {@link #start} this. */
     public void runDue() throws InterruptedException {
-        book.exchange();
+
         for (Thread lane : scheduler.startDue(schedules.duties())) {
             lane.join();
         }
@@ -112,38 +134,22 @@ public final class Backups implements BackupService, AutoCloseable {
         return schedules.any();
     }
 
-    /** Returns what the other members call. */
-    public BackupPeer peer() {
-        return new BackupPeer() {
-            @Override
-            public ScheduleBook exchange(ScheduleBook other) {
-                return book.merge(other);
-            }
-
-            @Override
-            public boolean claim(String place, String member) {
-                return places.claim(place, member);
-            }
-
-            @Override
-            public void release(String place, String member) {
-                places.release(place, member);
-            }
-
-            @Override
-            public void prepare(BackupPlace place) throws InterruptedException {
-                places.run("schedule backups to", place, Mode.FIRST_USE, (_, _) -> true);
-            }
-        };
+    /** Returns the part of one membership. */
+    public ClusterPart join(Cluster cluster) {
+        BackupPart part = new BackupPart(cluster, book, places);
+        cluster.peerServer().add(BackupPeer.class, part);
+        return part;
     }
 
     @Override
     public void close() {
-        threads.forEach(Thread::interrupt);
+        if (thread instanceof Thread running) {
+            running.interrupt();
+        }
     }
 
     private static Consumer<String> warnings(Consumer<String> progress) {
-        return clause -> progress.accept("queztl: warning: " + clause + ".");
+        return Warnings.to(progress);
     }
 
     /** Returns the other member that has a VM; null if it is here. */
@@ -167,9 +173,17 @@ public final class Backups implements BackupService, AutoCloseable {
         if (owner(vm) instanceof String owner) {
             progress.accept(
                     "queztl: node '%s' has the VM, and writes to %s.".formatted(owner, place));
-            return members.service(owner).create(vm, place, full, progress);
+            return in(place, members.service(owner).create(vm, place, full, progress));
         }
-        return tasks.take(local.resolve(vm).persistentId(), place, full, warnings(progress));
+        return in(
+                place,
+                tasks.take(local.resolve(vm).persistentId(), place, full, warnings(progress)));
+    }
+
+    /** Returns the result of a use of a place, which is known from now on. */
+    private <T> T in(BackupPlace place, T result) {
+        KnownPlaces.add(local.home(), place);
+        return result;
     }
 
     @Override
@@ -183,7 +197,7 @@ public final class Backups implements BackupService, AutoCloseable {
         Set<String> ids = new LinkedHashSet<>();
         selection.vms().forEach(vm -> ids.add(node.resolve(vm).persistentId()));
         Stream.concat(Target.of(local.store()).stream(), members.vms().stream())
-                .filter(vm -> vm.isIn(selection))
+                .filter(vm -> vm.matches(selection))
                 .sorted(Comparator.comparing(Target::name))
                 .forEach(vm -> ids.add(vm.id()));
         if (selection.cluster() || (selection.all() && members.cluster() != null)) {
@@ -210,7 +224,7 @@ public final class Backups implements BackupService, AutoCloseable {
 
     @Override
     public BackupInfo createOfCluster(BackupPlace place) throws InterruptedException {
-        return tasks.takeCluster(place);
+        return in(place, tasks.takeCluster(place));
     }
 
     @Override
@@ -226,7 +240,7 @@ public final class Backups implements BackupService, AutoCloseable {
             RestoreRequest request, BackupPlace place, Consumer<String> progress)
             throws InterruptedException {
         List<String> failures = new ArrayList<>();
-        List<String> vms =
+        List<Restored> vms =
                 places.run(
                         "restore '%s' from".formatted(request),
                         place,
@@ -236,19 +250,34 @@ public final class Backups implements BackupService, AutoCloseable {
                                 return restore.vms(members, job, failures, progress);
                             }
                         });
+        for (Restored vm : vms) {
+            if (!vm.copy()) {
+                editor.transfer(vm.backup().manifest().id(), vm.id(), warnings(progress));
+            }
+        }
         if (request.start()) {
-            StartOrder.start(node, vms, progress, warnings(progress));
+            new StartOrder(vms, request.isSingle()).run(node, progress);
         }
         if (!failures.isEmpty()) {
             throw new CommandException(
                     ErrorCode.CONFLICT, String.join("; ", failures) + "; the rest is restored.");
         }
-        return vms;
+        return vms.stream().map(Restored::name).toList();
+    }
+
+    private BackupChoice choice(Repository repository, Consumer<String> warnings) {
+        return new BackupChoice(repository, members.names(), clock.instant(), warnings);
     }
 
     private Restore restoring(
             Repository repository, RestoreRequest request, Consumer<String> progress) {
-        return new Restore(node, local.home(), repository, request, clock, warnings(progress));
+        return new Restore(
+                node,
+                local.home(),
+                repository,
+                request,
+                choice(repository, warnings(progress)),
+                warnings(progress));
     }
 
     @Override
@@ -280,7 +309,7 @@ public final class Backups implements BackupService, AutoCloseable {
                 Mode.EXISTING,
                 (repository, _) -> {
                     try (FileRestore files = new FileRestore(local.home(), repository, path)) {
-                        return files.list(recursive, clock.instant(), log::warn);
+                        return files.list(recursive, choice(repository, log::warn), log::warn);
                     }
                 });
     }
@@ -296,7 +325,9 @@ public final class Backups implements BackupService, AutoCloseable {
                             try (FileRestore files =
                                     new FileRestore(local.home(), repository, path)) {
                                 files.archive(
-                                        stream.output(), clock.instant(), warnings(stream::line));
+                                        stream.output(),
+                                        choice(repository, warnings(stream::line)),
+                                        warnings(stream::line));
                                 return true;
                             }
                         }));
@@ -304,8 +335,19 @@ public final class Backups implements BackupService, AutoCloseable {
 
     @Override
     public List<BackupInfo> list(BackupPlace place) throws InterruptedException {
-        return places.run(
-                "read the backups in", place, Mode.EXISTING, (repository, _) -> repository.list());
+        return in(
+                place,
+                named(
+                        places.run(
+                                "read the backups in",
+                                place,
+                                Mode.EXISTING,
+                                (repository, _) -> repository.list())));
+    }
+
+    private List<BackupInfo> named(List<BackupInfo> backups) {
+        Map<String, String> names = members.names();
+        return backups.stream().map(backup -> backup.named(names)).toList();
     }
 
     @Override
@@ -328,7 +370,7 @@ public final class Backups implements BackupService, AutoCloseable {
                     ErrorCode.NOT_FOUND,
                     "there is no backup to verify in %s; check the place.".formatted(place));
         }
-        return all;
+        return named(all);
     }
 
     @Override
@@ -339,13 +381,22 @@ public final class Backups implements BackupService, AutoCloseable {
             boolean dryRun,
             Consumer<String> progress)
             throws InterruptedException {
+        Map<String, String> names = members.names();
+        String id = vm == null ? null : BackupChoice.idOf(vm, names);
+        String subject = id == null ? vm : id;
+        // A name in a backup no longer stands for a VM that has been renamed.
+        Predicate<BackupInfo> applies =
+                backup ->
+                        subject == null
+                                || subject.equals(backup.id())
+                                || !names.containsKey(backup.id());
         return places.run(
                 "prune the backups in",
                 place,
                 Mode.EXISTING,
                 (repository, _) -> {
                     Pruner pruner = new Pruner(repository, warnings(progress));
-                    List<String> expired = pruner.expired(vm, keep, _ -> true);
+                    List<String> expired = pruner.expired(subject, keep, applies);
                     return dryRun ? expired : pruner.delete(expired);
                 });
     }
@@ -385,67 +436,34 @@ public final class Backups implements BackupService, AutoCloseable {
                 });
     }
 
-    /** A selection with names in place of ids, and the ids of those VMs that exist. */
-    private record Resolved(VmSelection selection, Map<String, String> ids) {}
-
-    /** A name that neither a VM nor a schedule has is taken for a mistake. */
-    private Resolved resolve(VmSelection given) {
-        schedules.refresh();
-        List<String> names = new ArrayList<>();
-        Map<String, String> ids = new TreeMap<>();
-        for (String vm : given.vms()) {
-            if (schedules.mentions(vm) && node.find(vm) == null) {
-                names.add(vm);
-            } else {
-                VmRef found = node.resolve(vm);
-                names.add(found.name());
-                ids.put(found.name(), found.persistentId());
-            }
-        }
-        return new Resolved(given.named(names), ids);
-    }
-
-    @Override
-    public String setSchedule(ScheduleRequest given, Consumer<String> progress)
-            throws InterruptedException {
-        ScheduleRequest request = schedules.withStoredSecrets(given);
-        if (request.selection().cluster()) {
-            Cluster _ = members.require();
-        }
-        Resolved resolved = resolve(request.selection());
-        List<String> ids = List.copyOf(resolved.ids().values());
-        // Only now is the place created: later, a missing one is a missing mount.
-        if (ids.size() == 1 && owner(ids.getFirst()) instanceof String owner) {
-            members.peer(owner).prepare(request.place());
+    /** The place of a single VM need only exist on that VM's node. */
+    private void prepare(BackupPlace place, Collection<String> vms) throws InterruptedException {
+        if (vms.size() == 1 && owner(vms.iterator().next()) instanceof String owner) {
+            members.peer(owner).prepare(place);
         } else {
-            peer().prepare(request.place());
+            places.prepare(place);
         }
-        return schedules.set(request, resolved.selection(), resolved.ids(), warnings(progress));
     }
 
     @Override
-    public void removeSchedule(String name, Consumer<String> progress) {
-        schedules.refresh();
-        schedules.remove(name, warnings(progress));
+    public String setSchedule(ScheduleRequest request, Consumer<String> progress)
+            throws InterruptedException {
+        schedules.upgrade();
+        return editor.set(request, warnings(progress));
+    }
+
+    @Override
+    public void removeSchedule(String name, Consumer<String> progress) throws InterruptedException {
+        schedules.upgrade();
+        editor.remove(name, warnings(progress));
     }
 
     @Override
     public List<String> removeSchedules(
             VmSelection selection, @Nullable BackupPlace place, Consumer<String> progress)
             throws InterruptedException {
-        Resolved resolved = resolve(selection);
-        List<String> removed =
-                schedules.remove(
-                        schedules.asStored(resolved.selection(), resolved.ids(), place),
-                        place,
-                        warnings(progress));
-        if (removed.isEmpty()) {
-            warnings(progress)
-                    .accept(
-                            "no schedule is for exactly %s; 'queztl backup schedule' lists them"
-                                    .formatted(selection));
-        }
-        return removed;
+        schedules.upgrade();
+        return editor.remove(selection, place, warnings(progress));
     }
 
     @Override

@@ -70,12 +70,12 @@ final class FileRestore implements AutoCloseable {
         this.wanted = wanted;
     }
 
-    List<BackupFile> list(boolean recursive, Instant now, Consumer<String> warnings)
+    List<BackupFile> list(boolean recursive, BackupChoice choice, Consumer<String> warnings)
             throws IOException {
         List<BackupFile> files = new ArrayList<>();
         visit(
                 recursive,
-                now,
+                choice,
                 warnings,
                 (below, file, _) -> {
                     if (files.size() == MAX_LISTED) {
@@ -107,12 +107,13 @@ final class FileRestore implements AutoCloseable {
                 file.target().isEmpty() ? null : text(file.target()));
     }
 
-    void archive(OutputStream out, Instant now, Consumer<String> warnings) throws IOException {
+    void archive(OutputStream out, BackupChoice choice, Consumer<String> warnings)
+            throws IOException {
         TarWriter tar = new TarWriter(out);
         List<String> special = new ArrayList<>();
         visit(
                 true,
-                now,
+                choice,
                 warnings,
                 (below, file, content) -> {
                     if (!tar.add(join(bytes(wanted.topName()), below), file, content::copy)) {
@@ -142,9 +143,12 @@ final class FileRestore implements AutoCloseable {
     }
 
     private void visit(
-            boolean recursive, Instant now, Consumer<String> warnings, StoredFiles.Visitor visitor)
+            boolean recursive,
+            BackupChoice choice,
+            Consumer<String> warnings,
+            StoredFiles.Visitor visitor)
             throws IOException {
-        Manifest.Vm vm = Chosen.of(repository, wanted.backup(), now, warnings).vm();
+        Manifest.Vm vm = choice.of(wanted.backup()).vm();
         Location location =
                 wanted.source() instanceof String source
                         ? new Location(source, wanted.path())

@@ -7,6 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.BiFunction;
 import java.util.function.UnaryOperator;
 
 /** A JSON object, such as a VM's description, whose values are replaced at paths of keys. */
@@ -29,6 +30,23 @@ final class JsonEdit {
     /** Replaces the values that exist at a path; all elements of an array are visited. */
     void edit(UnaryOperator<Object> change, String... path) {
         members = edited(members, List.of(path), change);
+    }
+
+    /** Replaces the values in the objects at a path, except those that are null. */
+    void editMembers(BiFunction<String, Object, Object> change, String... path) {
+        edit(
+                value -> {
+                    if (!(value instanceof Map<?, ?> object)) {
+                        return value;
+                    }
+                    Map<Object, Object> copy = new LinkedHashMap<>(object);
+                    object.keySet()
+                            .forEach(key ->
+                                    copy.computeIfPresent(
+                                            key, (_, old) -> change.apply(key.toString(), old)));
+                    return copy;
+                },
+                path);
     }
 
     private static Map<?, ?> edited(

@@ -3,13 +3,15 @@ package io.queztl.cluster.backup;
 import io.queztl.api.Node;
 import io.queztl.api.backup.BackupService;
 import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.cluster.member.Cluster;
-import io.queztl.linux.Log;
 import io.queztl.node.VmRegistry;
 import io.queztl.store.cluster.MemberFile;
+import io.queztl.store.vm.VmStore;
+import java.util.HashMap;
 import java.util.List;
-import java.util.function.Function;
+import java.util.Map;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -25,6 +27,19 @@ final class Members {
 
     @Nullable Cluster cluster() {
         return membership.get() instanceof Backups.Membership member ? member.cluster() : null;
+    }
+
+    /**
+     * Returns null only if the node is in no cluster, and fails while its membership is starting.
+     */
+    @Nullable Cluster clusterIfMember() {
+        Cluster cluster = cluster();
+        if (cluster == null && MemberFile.exists(home)) {
+            throw new CommandException(
+                    ErrorCode.UNAVAILABLE,
+                    "this node is not connected to its cluster; see 'queztl cluster status'.");
+        }
+        return cluster;
     }
 
     Cluster require() {
@@ -63,14 +78,16 @@ final class Members {
         return require().peers().service(member, BackupPeer.class);
     }
 
-    /** Calls a member; returns null if it is silent, or the call fails. */
-    <T> @Nullable T ask(String member, Function<BackupPeer, T> call) {
-        try {
-            return call.apply(peer(member));
-        } catch (CommandException e) {
-            Log.debug(Members.class, "a call for backups to node '%s'".formatted(member), e);
-            return null;
+    /** Returns the names of all persistent VMs, here and on other members, by id. */
+    Map<String, String> names() {
+        Map<String, String> names = new HashMap<>();
+        if (cluster() instanceof Cluster cluster) {
+            cluster.store().current().vms().values().stream()
+                    .filter(vm -> !vm.node().equals(cluster.self()))
+                    .forEach(vm -> names.put(vm.id(), vm.name()));
         }
+        VmStore.of(home).unsorted().forEach(vm -> names.put(vm.id(), vm.title()));
+        return names;
     }
 
     /** Returns the VMs that the cluster has recorded on other members. */

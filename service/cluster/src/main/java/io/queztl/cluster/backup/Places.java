@@ -2,7 +2,10 @@ package io.queztl.cluster.backup;
 
 import io.queztl.api.backup.BackupPlace;
 import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
 import io.queztl.cluster.member.Cluster;
+import io.queztl.cluster.state.BackupChange;
+import io.queztl.cluster.state.ClusterState;
 import io.queztl.linux.Log;
 import io.queztl.linux.Reasons;
 import io.queztl.store.backup.MissingPlaceException;
@@ -11,13 +14,8 @@ import io.queztl.store.backup.Storages;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.InstantSource;
-import java.util.HashMap;
-import java.util.HashSet;
-import java.util.Map;
 import java.util.Set;
-import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,23 +23,28 @@ import org.jspecify.annotations.Nullable;
  * created again except by {@code backup init}: it is missing because its storage is. Thread-safe.
  */
 final class Places {
-    /** Longer than a creation can take. The claim of a node that has died ends after it. */
-    private static final Duration CLAIM = Duration.ofMinutes(11);
+    /** Longer than a creation can take. After it, a member takes over from another. */
+    private static final Duration CREATION = Duration.ofMinutes(11);
+
+    /** Likewise, from a member that is silent. */
+    private static final Duration SILENT_CREATION = Duration.ofMinutes(1);
 
     private static final Duration POLL = Duration.ofMillis(200);
 
     private final Storages storages;
     private final InstantSource clock;
-    private final SharedBook book;
+    private final ScheduleStore book;
     private final Members members;
 
     /** The keys of the places that a thread of this node is creating. */
     private final Set<String> creating = ConcurrentHashMap.newKeySet();
 
-    /** By the place's key. */
-    private final Map<String, Claim> claims = new HashMap<>(); // guarded by this
-
-    private record Claim(String member, long nanos) {}
+    /** What the cluster knows of a missing place. */
+    private enum Claim {
+        UNUSED,
+        USED,
+        NO_QUORUM
+    }
 
     /** How a place is opened. */
     enum Mode {
@@ -55,7 +58,7 @@ final class Places {
         INIT
     }
 
-    Places(Storages storages, InstantSource clock, SharedBook book, Members members) {
+    Places(Storages storages, InstantSource clock, ScheduleStore book, Members members) {
         this.storages = storages;
         this.clock = clock;
         this.book = book;
@@ -91,6 +94,11 @@ final class Places {
                 });
     }
 
+    /** Checks that this node reaches a place, and creates one that has never been used. */
+    void prepare(BackupPlace place) throws InterruptedException {
+        run("schedule backups to", place, Mode.FIRST_USE, (_, _) -> true);
+    }
+
     private Repository open(BackupPlace place, Mode mode, BackupJob job)
             throws IOException, InterruptedException {
         try {
@@ -101,21 +109,27 @@ final class Places {
             }
         }
         String key = place.key();
-        await(() -> creating.add(key), job);
+        long begun = System.nanoTime();
+        while (!creating.add(key)) {
+            pause(begun, job);
+        }
+        Cluster cluster = members.cluster();
         try {
-            boolean agreed = claimEverywhere(key, job);
+            Claim claim = cluster == null ? Claim.UNUSED : claim(cluster, key, job);
             try {
                 return list(place, mode, job);
             } catch (MissingPlaceException e) {
                 if (mode == Mode.FIRST_USE) {
-                    requireNew(key, agreed, e);
+                    requireNew(book.read().places().contains(key) ? Claim.USED : claim, e);
                 }
             }
             storages.create(place, job);
             remember(place);
-            book.exchange();
+            tell(cluster, new BackupChange.RememberPlace(key));
         } finally {
-            releaseEverywhere(key);
+            if (cluster != null && cluster.self().equals(creator(cluster.store().current(), key))) {
+                tell(cluster, new BackupChange.PassPlace(key, cluster.self(), null));
+            }
             creating.remove(key);
         }
         return list(place, mode, job);
@@ -125,15 +139,13 @@ final class Places {
         return new Repository(storages.open(place, mode == Mode.UNCACHED, job), clock, job);
     }
 
-    private void requireNew(String key, boolean agreed, MissingPlaceException missing)
-            throws IOException {
-        book.exchange();
-        if (book.read().places().contains(key)) {
+    private static void requireNew(Claim claim, MissingPlaceException missing) throws IOException {
+        if (claim == Claim.USED) {
             throw new IOException(
                     Reasons.of(missing)
                             + "; it has been used before, so only 'queztl backup init' creates it again");
         }
-        if (!agreed) {
+        if (claim == Claim.NO_QUORUM) {
             throw new IOException(
                     "it does not exist, and too few nodes answer to tell whether it is new; if it is, run 'queztl backup init'");
         }
@@ -141,7 +153,7 @@ final class Places {
 
     private void remember(BackupPlace place) {
         try {
-            book.edit(known -> known.with(place));
+            book.remember(place);
         } catch (CommandException e) {
             Log.warn(
                     Places.class,
@@ -151,75 +163,71 @@ final class Places {
         }
     }
 
-    private static void await(BooleanSupplier condition, BackupJob job)
+    private static void pause(long begun, BackupJob job) throws IOException, InterruptedException {
+        if (System.nanoTime() - begun > 2 * CREATION.toNanos()) {
+            throw new IOException("another command is still creating it; check the place");
+        }
+        job.beat();
+        Thread.sleep(POLL);
+    }
+
+    private static @Nullable String creator(ClusterState state, String key) {
+        return state.settings().place(key).creator();
+    }
+
+    /** Waits until this member alone may create a place. */
+    private Claim claim(Cluster cluster, String key, BackupJob job)
             throws IOException, InterruptedException {
-        long end = System.nanoTime() + 2 * CLAIM.toNanos();
-        while (!condition.getAsBoolean()) {
-            if (System.nanoTime() - end > 0) {
-                throw new IOException("another command is still creating it; check the place");
+        long begun = System.nanoTime();
+        try {
+            ClusterState state = cluster.store().latest();
+            if (!ScheduleStore.isReplicated(cluster, state)) {
+                return Claim.UNUSED; // the members with 0.5.0 send their places to the book
             }
-            job.beat();
-            Thread.sleep(POLL);
-        }
-    }
-
-    /**
-     * Asks the members in the order of their names, so that two creators cannot wait for each
-     * other; returns whether a majority has answered.
-     */
-    private boolean claimEverywhere(String key, BackupJob job)
-            throws IOException, InterruptedException {
-        if (!(members.cluster() instanceof Cluster cluster)) {
-            return true;
-        }
-        String self = cluster.self();
-        Set<String> all = new TreeSet<>(members.others());
-        all.add(self);
-        Set<String> silent = new HashSet<>();
-        for (String member : all) {
-            await(
-                    () -> {
-                        if (member.equals(self)) {
-                            return claim(key, self);
-                        }
-                        Boolean granted = members.ask(member, peer -> peer.claim(key, self));
-                        if (granted == null) {
-                            silent.add(member);
-                        }
-                        return granted == null || granted;
-                    },
-                    job);
-        }
-        return 2 * silent.size() < all.size();
-    }
-
-    private void releaseEverywhere(String key) {
-        if (members.cluster() instanceof Cluster cluster) {
-            release(key, cluster.self());
-            for (String member : members.others()) {
-                members.ask(
-                        member,
-                        peer -> {
-                            peer.release(key, cluster.self());
-                            return true;
-                        });
+            while (!cluster.self().equals(creator(state, key))) {
+                String other = creator(state, key);
+                if (other == null
+                        || System.nanoTime() - begun
+                                > (members.isAlive(other) ? CREATION : SILENT_CREATION).toNanos()) {
+                    state =
+                            cluster.store()
+                                    .commit(new BackupChange.PassPlace(key, other, cluster.self()));
+                } else {
+                    pause(begun, job);
+                    state = cluster.store().current();
+                }
             }
+            return state.settings().place(key).used() ? Claim.USED : Claim.UNUSED;
+        } catch (CommandException e) {
+            if (e.code() != ErrorCode.UNAVAILABLE) {
+                throw e;
+            }
+            return Claim.NO_QUORUM;
         }
     }
 
-    synchronized boolean claim(String key, String member) {
-        long now = System.nanoTime();
-        claims.values().removeIf(claim -> now - claim.nanos() > CLAIM.toNanos());
-        if (claims.get(key) instanceof Claim other && !other.member().equals(member)) {
-            return false;
+    /** Commits a change that the {@link BackupPart} repeats if this fails. */
+    private static void tell(@Nullable Cluster cluster, BackupChange change)
+            throws InterruptedException {
+        try {
+            if (cluster != null && ScheduleStore.isReplicated(cluster, cluster.store().current())) {
+                cluster.store().commit(change);
+            }
+        } catch (CommandException e) {
+            Log.debug(Places.class, "recording the creation of a place", e);
         }
-        claims.put(key, new Claim(member, now));
-        return true;
     }
 
-    synchronized void release(String key, String member) {
-        if (claims.get(key) instanceof Claim claim && claim.member().equals(member)) {
-            claims.remove(key);
+    /** Gives up the rights to create places that no thread of this node uses. */
+    void releaseAbandoned(Cluster cluster, ClusterState state) throws InterruptedException {
+        for (String key : state.settings().places().keySet()) {
+            if (cluster.self().equals(creator(state, key)) && creating.add(key)) {
+                try {
+                    cluster.store().commit(new BackupChange.PassPlace(key, cluster.self(), null));
+                } finally {
+                    creating.remove(key);
+                }
+            }
         }
     }
 }

@@ -16,8 +16,8 @@ import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.InstantSource;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -35,7 +35,7 @@ final class Restore implements AutoCloseable {
     private final Home home;
     private final Repository repository;
     private final RestoreRequest request;
-    private final InstantSource clock;
+    private final BackupChoice choice;
     private final Consumer<String> warnings;
     private final VolumeRestore volumes;
     private final List<VmRestore> vms = new ArrayList<>();
@@ -48,21 +48,20 @@ final class Restore implements AutoCloseable {
             Home home,
             Repository repository,
             RestoreRequest request,
-            InstantSource clock,
+            BackupChoice choice,
             Consumer<String> warnings) {
         this.node = node;
         this.home = home;
         this.repository = repository;
         this.request = request;
-        this.clock = clock;
+        this.choice = choice;
         this.warnings = warnings;
         volumes = new VolumeRestore(node, home, repository, request, warnings);
     }
 
     /** Restores one volume, and returns its name. */
     String volume(String volume, BackupJob job) throws IOException {
-        Chosen backup =
-                Chosen.of(repository, request.backups().getFirst(), clock.instant(), warnings);
+        Chosen backup = choice.of(request.backups().getFirst());
         String name = volumes.planAlone(backup, volume);
         requireRoom(0);
         volumes.stage();
@@ -72,17 +71,16 @@ final class Restore implements AutoCloseable {
     }
 
     /**
-     * Restores the VMs and the configuration that the request selects; returns the VMs' names.
+     * Restores the VMs and the configuration that the request selects; returns the VMs by name.
      *
      * @param failures receives a clause for each part of the configuration that is not restored
      */
-    List<String> vms(
+    List<Restored> vms(
             Members members, BackupJob job, List<String> failures, Consumer<String> progress)
             throws IOException, InterruptedException {
         Cluster cluster = members.cluster();
         Chosen ofCluster = null;
-        for (Chosen backup :
-                Chosen.of(repository, request, cluster != null, clock.instant(), warnings)) {
+        for (Chosen backup : choice.of(request, cluster != null)) {
             if (backup.manifest().vm() != null) {
                 vms.add(new VmRestore(node, home, repository, backup, request, warnings));
             } else if (request.name() != null || (request.suffix() != null && !request.all())) {
@@ -110,12 +108,17 @@ final class Restore implements AutoCloseable {
         for (VmRestore vm : vms) {
             names.add(publish(vm, members, names, progress));
         }
-        return names.stream().sorted().toList();
+        return vms.stream()
+                .map(VmRestore::result)
+                .sorted(Comparator.comparing(Restored::name))
+                .toList();
     }
 
     private void plan(@Nullable Cluster cluster) throws IOException, InterruptedException {
         Set<String> names = new HashSet<>();
         ClusterState state = cluster == null || vms.isEmpty() ? null : cluster.store().latest();
+        Map<String, String> ids = new HashMap<>();
+        vms.forEach(vm -> ids.putIfAbsent(vm.result().backup().manifest().id(), vm.id()));
         long bytes = 0;
         for (VmRestore vm : vms) {
             if (!names.add(vm.name())) {
@@ -123,7 +126,7 @@ final class Restore implements AutoCloseable {
                         "two of the backups are of VM '%s'; restore one of them with --name."
                                 .formatted(vm.name()));
             }
-            bytes += vm.plan(volumes);
+            bytes += vm.plan(volumes, ids);
             if (cluster != null && state != null) {
                 state = vm.reserve(state, cluster.self());
             }

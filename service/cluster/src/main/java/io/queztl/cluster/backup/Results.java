@@ -27,23 +27,33 @@ final class Results {
         newest = new HashMap<>(stored.newest());
     }
 
-    /** Returns what a duty has done since its schedule was set. */
+    /** Returns what a duty has done since its schedule got its place. */
     synchronized BackupResults.Result of(Duty duty) {
-        return scheduled.get(duty.key()) instanceof BackupResults.Result result
-                        && result.change().equals(duty.change())
-                ? result
+        BackupResults.Result last = scheduled.get(duty.key());
+        if (last != null && last.series() == null && last.change().equals(duty.change())) {
+            last =
+                    new BackupResults.Result(
+                            last.change(), last.backup(), last.verification(), duty.series());
+            scheduled.put(duty.key(), last);
+        }
+        return last != null && duty.series().equals(last.series())
+                ? last
                 : new BackupResults.Result(
-                        duty.change(), BackupResults.Progress.NONE, BackupResults.Progress.NONE);
+                        duty.change(),
+                        BackupResults.Progress.NONE,
+                        BackupResults.Progress.NONE,
+                        duty.series());
     }
 
     synchronized void record(Duty duty, boolean verification, BackupResults.Progress progress) {
         BackupResults.Result last = of(duty);
         scheduled.put(
                 duty.key(),
-                new BackupResults.Result(
-                        duty.change(),
-                        verification ? last.backup() : progress,
-                        verification ? progress : last.verification()));
+                verification
+                        ? new BackupResults.Result(
+                                last.change(), last.backup(), progress, duty.series())
+                        : new BackupResults.Result(
+                                duty.change(), progress, last.verification(), duty.series()));
         store();
     }
 

@@ -33,7 +33,7 @@ final class Scheduler {
     /** The wait after a failure doubles from the first to the last, or to the interval. */
     private static final long FIRST_RETRY_SECONDS = 10, LAST_RETRY_SECONDS = 300;
 
-    /** A verification reads much, and most of its failures last. */
+    /** The last wait of a verification, which reads much, and most of whose failures last. */
     private static final long VERIFY_RETRY_SECONDS = 6 * 3600;
 
     /** The bounds of how long a lane may make no progress before that is shown as a problem. */
@@ -41,7 +41,7 @@ final class Scheduler {
 
     private final Supplier<List<Duty>> duties;
     private final Task task;
-    private final SharedBook book;
+    private final ScheduleStore book;
     private final Results results;
     private final InstantSource clock;
     private final NodeLog log;
@@ -71,7 +71,7 @@ final class Scheduler {
     Scheduler(
             Supplier<List<Duty>> duties,
             Task task,
-            SharedBook book,
+            ScheduleStore book,
             Results results,
             InstantSource clock,
             NodeLog log) {
@@ -142,6 +142,7 @@ final class Scheduler {
         BackupResults.Progress last = verification ? result.verification() : result.backup();
         return last.succeeded() == null
                 || last.problem() != null
+                || (!verification && !result.change().equals(duty.change()))
                 || hasPassed(last.succeeded(), every(duty, verification));
     }
 
@@ -186,9 +187,11 @@ final class Scheduler {
             log.warn(problem);
             long wait =
                     failures.get(turn) instanceof Failure last
-                            ? Math.min(2 * last.waitSeconds(), LAST_RETRY_SECONDS)
+                            ? Math.min(
+                                    2 * last.waitSeconds(),
+                                    verification ? VERIFY_RETRY_SECONDS : LAST_RETRY_SECONDS)
                             : FIRST_RETRY_SECONDS;
-            wait = Math.min(verification ? VERIFY_RETRY_SECONDS : wait, every(duty, verification));
+            wait = Math.min(wait, every(duty, verification));
             failures.put(turn, new Failure(clock.instant(), wait));
             BackupResults.Result last = results.of(duty);
             Instant succeeded = (verification ? last.verification() : last.backup()).succeeded();
@@ -197,18 +200,19 @@ final class Scheduler {
     }
 
     /** Describes a duty of this node. */
-    ScheduleInfo info(Duty duty) {
+    ScheduleInfo info(Duty duty, Map<String, String> names) {
         BackupResults.Result result = results.of(duty);
         String problem =
                 Stream.of(
                                 stall(duty, false),
                                 result.backup().problem(),
-                                result.verification().problem(),
+                                every(duty, true) == 0 ? null : result.verification().problem(),
                                 stall(duty, true))
                         .filter(Objects::nonNull)
                         .findFirst()
                         .orElse(null);
-        return duty.info(result.backup().succeeded(), result.verification().succeeded(), problem);
+        return duty.info(
+                names, result.backup().succeeded(), result.verification().succeeded(), problem);
     }
 
     private @Nullable String stall(Duty duty, boolean verification) {

@@ -4,6 +4,7 @@ import io.queztl.api.backup.VmSelection;
 import io.queztl.base.CommandException;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.JsonObject;
+import io.queztl.cluster.group.MemberDefinitions;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.store.backup.ScheduleBook;
 import io.queztl.store.vm.StoredDefinition;
@@ -17,8 +18,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * A persistent VM, or the cluster's configuration, as a selection sees it.
  *
- * @param optional its data does not matter unless it is named or labelled: a group's member, a
- *     container with {@code --rm}, or a VM with the label {@link #OPT_OUT}
+ * @param optional its data does not matter unless it is named or labelled: a group's member or
+ *     template, a container with {@code --rm}, or a VM with the label {@link #OPT_OUT}
  * @param node the other member that has it; null if it is here
  */
 public record Target(
@@ -38,7 +39,10 @@ public record Target(
         for (StoredVm vm : vms.unsorted()) {
             Map<String, String> labels = vm.metadata().labels();
             boolean optional =
-                    vm.isDisposable() || isInGroup(vm) || VmSelection.matches(OPT_OUT, labels);
+                    vm.isDisposable()
+                            || isInGroup(vm)
+                            || MemberDefinitions.isOwned(vm.id(), labels)
+                            || VmSelection.matches(OPT_OUT, labels);
             if (vm.name() instanceof String name) {
                 all.add(new Target(name, vm.id(), labels, optional, null));
             }
@@ -73,15 +77,16 @@ public record Target(
         return name.equals(CLUSTER);
     }
 
-    boolean isIn(VmSelection selection) {
+    /** Returns whether a selection has it by other means than its name. */
+    boolean matches(VmSelection selection) {
         return isCluster()
                 ? selection.all() || selection.cluster()
-                : (selection.all() && !optional)
-                        || selection.vms().contains(name)
-                        || VmSelection.matches(selection.labels(), labels);
+                : (selection.all() && !optional) || VmSelection.matches(selection.labels(), labels);
     }
 
     boolean isIn(ScheduleBook.Plan plan) {
-        return isIn(plan.selection()) || plan.ids().containsValue(id);
+        return matches(plan.selection())
+                || plan.ids().containsValue(id)
+                || (!plan.byId() && plan.selection().vms().contains(name));
     }
 }

@@ -43,6 +43,9 @@ import java.util.function.Consumer;
  * last changes while it is paused. The disks are frozen in that pause, and read after it.
  */
 final class VmBackup implements GuestSupply.Receiver {
+    /** The state of the backup of a VM that was not running. */
+    static final String STOPPED = "stopped";
+
     /** Longer than a VM stays paused for a backup. */
     private static final Duration TURN = Duration.ofSeconds(70);
 
@@ -168,7 +171,7 @@ final class VmBackup implements GuestSupply.Receiver {
 
     private String state(Capture capture) {
         if (!capture.isLive()) {
-            return "stopped";
+            return STOPPED;
         }
         if (capture.wasGuestFrozen()) {
             return "frozen";

@@ -9,6 +9,7 @@ import io.queztl.api.spec.PlacementSpec;
 import io.queztl.api.spec.PublishedPorts;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
+import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.DataFolder;
@@ -43,6 +44,7 @@ import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmMetadata;
 import io.queztl.store.vm.VmStore;
+import io.queztl.vmm.config.Membership;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
@@ -51,9 +53,11 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -69,10 +73,11 @@ final class VmRestore implements AutoCloseable {
     private final Chosen chosen;
     private final Manifest.Vm backup;
     private final Consumer<String> warnings;
-    private final JsonEdit spec;
+    private JsonEdit spec;
     private final VmStore vms;
     private final String name;
     private final @Nullable String suffix;
+    private final boolean hostAccess;
     private final List<NetworkRequest> networks;
 
     /** Whether it must be able to run beside its original; see {@link Copies}. */
@@ -80,6 +85,15 @@ final class VmRestore implements AutoCloseable {
 
     /** The names of its volumes on this node, by those in the backup. */
     private final Map<String, String> volumes = new TreeMap<>();
+
+    /** The new ids of the VMs of its restore, by their former ones. */
+    private final Map<String, String> ids = new HashMap<>();
+
+    /** Set by the plan of a copy. */
+    private @Nullable Copies copies;
+
+    /** The networks that its original is in. */
+    private List<Membership> joined = List.of();
 
     private final Path work;
     private final StoredVm staged;
@@ -104,7 +118,8 @@ final class VmRestore implements AutoCloseable {
         suffix = request.suffix();
         name =
                 Objects.requireNonNullElse(
-                        request.name(), backup.name() + Objects.toString(suffix, ""));
+                        request.name(), chosen.vmName() + Objects.toString(suffix, ""));
+        hostAccess = request.hostAccess();
         copy =
                 suffix != null
                         || (!name.equals(backup.name())
@@ -126,6 +141,10 @@ final class VmRestore implements AutoCloseable {
         return name;
     }
 
+    Restored result() {
+        return new Restored(name, id(), chosen, copy);
+    }
+
     private static boolean exists(Node node, String vm) {
         return node.find(vm) instanceof VmInfo other && other.name().equals(vm);
     }
@@ -144,12 +163,13 @@ final class VmRestore implements AutoCloseable {
         return VmSpecJson.read(spec.members(), "the description in the backup", home);
     }
 
-    private VmSpec finalSpec() {
-        return copy ? Copies.of(read(spec, home), backup.name(), suffix) : read(spec, home);
-    }
-
-    /** Refuses what can be refused without reading data; returns about how many bytes it needs. */
-    long plan(VolumeRestore restore) throws IOException {
+    /**
+     * Refuses what can be refused without reading data; returns about how many bytes it needs.
+     *
+     * @param all the new ids of the VMs of its restore, by their former ones
+     */
+    long plan(VolumeRestore restore, Map<String, String> all) throws IOException {
+        ids.putAll(all);
         requireFreeName();
         List<ChunkStream> needed = new ArrayList<>();
         for (Map.Entry<String, Manifest.Fixed> file : backup.contents().entrySet()) {
@@ -173,7 +193,47 @@ final class VmRestore implements AutoCloseable {
                     volume, restore.plan(chosen, volume, !name.equals(backup.name()), container));
         }
         spec.edit(this::renamedVolume, "devices", "volume");
+        Set<String> outside = Links.follow(spec, ids);
+        joined = read(spec, home).networks();
+        if (copy) {
+            planCopy(restore, outside);
+        }
+        if (!hostAccess) {
+            refuse(access().of(read(spec, home)));
+        }
         return needed.stream().mapToLong(ChunkStream::bytes).sum();
+    }
+
+    private void planCopy(VolumeRestore restore, Set<String> outsideLinks) throws IOException {
+        String ending = Objects.requireNonNullElse(suffix, "-" + name);
+        Copies own = new Copies(name, backup.name(), ending, ids.values());
+        outsideLinks.forEach(alias -> own.lacks("has no link to '%s'".formatted(alias)));
+        VmSpec copied =
+                own.of(
+                        read(spec, home),
+                        access()::isVolume,
+                        folder -> {
+                            Path empty = restore.planEmpty(folder, ending);
+                            volumes.put(
+                                    folder.toString(),
+                                    Objects.requireNonNull(VolumePaths.nameAround(empty)));
+                            return empty;
+                        });
+        spec = new JsonEdit(VmSpecJson.write(copied, home));
+        copies = own;
+    }
+
+    private HostAccess access() {
+        return new HostAccess(home, List.copyOf(volumes.values()), ids.values());
+    }
+
+    private void refuse(@Nullable String need) {
+        if (need != null) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "cannot restore backup '%s': its VM would get %s on this host; use --host-access to allow that."
+                            .formatted(chosen.name(), need.replaceAll("\\p{Cc}", "?")));
+        }
     }
 
     private Object renamedVolume(Object volume) {
@@ -182,7 +242,7 @@ final class VmRestore implements AutoCloseable {
 
     /** Returns a cluster's state as if the VM had its fixed ports and addresses; or refuses. */
     ClusterState reserve(ClusterState state, String self) {
-        VmSpec wanted = finalSpec();
+        VmSpec wanted = read(spec, home);
         List<NetworkChange.Address> addresses =
                 wanted.networks().stream()
                         .filter(each -> each.address() != null)
@@ -239,18 +299,20 @@ final class VmRestore implements AutoCloseable {
             warnings.accept(
                     "this node is in no cluster, so the VM loses --ha and its rules of placement");
         }
-        for (VmRestore vm : all) {
-            spec.rename(
-                    vm.chosen.manifest().id(), vm.id(), "guest", "surroundings", "relay", "ports");
+        if (!hostAccess) {
+            refuse(access().ofDisks(read(spec, home), work));
         }
         if (Files.exists(work.resolve(StoredVm.CONTAINER))) {
-            editContainer(work.resolve(StoredVm.CONTAINER), all);
+            editContainer(work.resolve(StoredVm.CONTAINER));
         }
     }
 
     /** Makes the request of a Docker client agree with the VM's description. */
-    private void editContainer(Path file, List<VmRestore> all) throws IOException {
+    private void editContainer(Path file) throws IOException {
         JsonEdit container = new JsonEdit(Files.readString(file));
+        if (copies != null) {
+            volumes.putAll(copies.standIns(container));
+        }
         container.edit(this::renamedVolume, "Mounts", "Source");
         container.edit(this::renamedVolume, "HostConfig", "Mounts", "Source");
         container.edit(
@@ -260,15 +322,11 @@ final class VmRestore implements AutoCloseable {
                 },
                 "HostConfig",
                 "Binds");
-        for (VmRestore vm : all) {
-            container.rename(
-                    "container:" + vm.chosen.manifest().id(),
-                    "container:" + vm.id(),
-                    "HostConfig",
-                    "NetworkMode");
-        }
-        if (copy) {
-            Copies.edit(container, read(spec, home).networks(), suffix);
+        ids.forEach((old, id) ->
+                container.rename(
+                        "container:" + old, "container:" + id, "HostConfig", "NetworkMode"));
+        if (copies != null) {
+            copies.edit(container, joined);
         }
         DurableFiles.write(file, Json.write(container.members()) + "\n");
     }
@@ -379,11 +437,11 @@ final class VmRestore implements AutoCloseable {
     String publish(VmRegistry registry, VolumeRestore restore, Consumer<String> progress)
             throws IOException, InterruptedException {
         requireFreeName();
-        Configuration.of(Copies.of(networks, suffix)).apply(node, progress).forEach(warnings);
-        if (copy && suffix == null && Copies.losesNames(read(spec, home))) {
-            warnings.accept(
-                    "'%s' is a copy of '%s', so it has none of its ports, aliases and addresses"
-                            .formatted(name, backup.name()));
+        Configuration.of(copies == null ? networks : copies.networks(joined, networks))
+                .apply(node, progress)
+                .forEach(warnings);
+        if (copies != null) {
+            copies.remarks().forEach(warnings);
         }
         VmMetadata saved = backup.metadata();
         VmMetadata metadata =
@@ -394,7 +452,7 @@ final class VmRestore implements AutoCloseable {
                         false,
                         copy ? Copies.withoutProject(saved.labels()) : saved.labels(),
                         saved.health());
-        String description = VmSpecJson.write(finalSpec(), home);
+        String description = VmSpecJson.write(read(spec, home), home);
         StoredDefinition.write(staged, metadata, description);
         VmDefinition definition = StoredDefinition.read(staged, home).named(name);
         return registry.run(definition, progress, (_, _) -> create(restore, metadata, description));

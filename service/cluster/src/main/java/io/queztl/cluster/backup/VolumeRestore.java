@@ -170,6 +170,25 @@ public final class VolumeRestore implements AutoCloseable {
         return name;
     }
 
+    /** Plans an empty volume in place of a folder of the host, and returns the volume's folder. */
+    Path planEmpty(Path folder, String suffix) {
+        Identity identity = new Identity(folder.toString(), null);
+        String name = names.get(identity);
+        if (name == null) {
+            Path named = VolumePaths.volumeAround(folder) instanceof Path volume ? volume : folder;
+            String stem = String.valueOf(named.getFileName()).replaceAll("[^\\w.-]|^[_.-]", "x");
+            name =
+                    VmRestore.freeName(
+                            "volume",
+                            "%.30s%.33s".formatted(stem, suffix),
+                            taken()::contains,
+                            _ -> {});
+            planned.put(name, new Source(name, Map.of(), ChunkStream.EMPTY, null, null));
+            names.put(identity, name);
+        }
+        return store.folder(name);
+    }
+
     /** Returns the volume of this node that is used in place of one; null if there is none. */
     private @Nullable String existing(Source source) {
         if (request.useVolumes()
@@ -191,8 +210,12 @@ public final class VolumeRestore implements AutoCloseable {
                     && !known.vm().equals(wanted.vm())
                     && !node.volumes().users(volume.name()).isEmpty()) {
                 remarks.add(
-                        "volume '%s' has been restored from backup '%s', and is shared as it is now"
-                                .formatted(volume.name(), known.backup()));
+                        "volume '%s' has been restored from backup '%s', and is shared as it is now; 'queztl backup restore %s --volume %s' gets that of this backup"
+                                .formatted(
+                                        volume.name(),
+                                        known.backup(),
+                                        wanted.backup(),
+                                        source.name()));
                 return volume.name();
             }
         }
@@ -246,6 +269,9 @@ public final class VolumeRestore implements AutoCloseable {
                                 null));
         drafts.put(name, draft);
         Path data = Files.createDirectory(draft.data());
+        if (source.data().equals(ChunkStream.EMPTY) && disk == null) {
+            return;
+        }
         if (disk == null) {
             StreamReader.restoreFolder(repository, source.data(), data);
         } else {

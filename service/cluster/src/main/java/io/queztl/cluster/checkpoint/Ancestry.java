@@ -31,6 +31,8 @@ final class Ancestry {
     /** Each is guarded by itself. */
     private final Map<String, LineageTracker> trackers = new ConcurrentHashMap<>();
 
+    private final Map<String, Object> orderings = new ConcurrentHashMap<>();
+
     Ancestry(Cluster cluster) {
         this.cluster = cluster;
     }
@@ -68,7 +70,7 @@ final class Ancestry {
         }
         CheckpointHolders.Holders holders = cluster.store().latest().checkpoints().of(vm.id());
         Collection<Checkpoint> held =
-                HolderPoll.ask(cluster, holders, peer -> peer.checkpoint(vm.id()))
+                HolderPoll.ask(cluster, holders, List.of(), peer -> peer.checkpoint(vm.id()))
                         .answers()
                         .values();
         synchronized (tracker) {
@@ -112,6 +114,13 @@ final class Ancestry {
         return tracker.compare(Objects.requireNonNullElse(held.lineage(), Lineage.NONE));
     }
 
+    /**
+     * Returns the lock that gives a VM's checkpoints their numbers in the order of their instants.
+     */
+    Object ordering(StoredVm vm) {
+        return orderings.computeIfAbsent(vm.id(), _ -> new Object());
+    }
+
     /** Returns the lineage for a new checkpoint, once the folder has it. */
     Lineage advance(StoredVm vm) throws Capture.Failure {
         LineageTracker tracker = tracker(vm);
@@ -150,5 +159,6 @@ final class Ancestry {
     /** Forgets the VMs that have been removed. */
     void retain(ClusterState state) {
         trackers.keySet().retainAll(state.vms().keySet());
+        orderings.keySet().retainAll(state.vms().keySet());
     }
 }

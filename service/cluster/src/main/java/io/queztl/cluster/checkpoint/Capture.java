@@ -1,6 +1,7 @@
 package io.queztl.cluster.checkpoint;
 
 import io.queztl.api.control.ControlClient;
+import io.queztl.api.control.Mirroring.Position;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.Operations;
 import io.queztl.base.CommandException;
@@ -17,6 +18,7 @@ import io.queztl.node.LocalNode;
 import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.DeltaSender;
 import io.queztl.store.checkpoint.UnitStream;
+import io.queztl.store.journal.StreamEnd;
 import io.queztl.store.vm.LogMarks;
 import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.StoredVm;
@@ -26,7 +28,11 @@ import java.nio.file.NoSuchFileException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -55,7 +61,11 @@ public final class Capture implements AutoCloseable {
 
     private final Ceph ceph;
     private final long runs;
-    private Operation.Frozen answer = new Operation.Frozen(List.of(), false, false);
+    private Operation.Frozen answer = new Operation.Frozen(List.of(), false, false, null);
+
+    // By the keys of the disks: their numbers in the stream, and the stamps of those in resting.
+    private final Map<String, Integer> numbers = new HashMap<>();
+    private final Map<String, String> stamps = new HashMap<>();
 
     /** Lists what is to be copied. */
     @FunctionalInterface
@@ -160,6 +170,9 @@ public final class Capture implements AutoCloseable {
                     continue;
                 }
                 Operation.FrozenFile disk = frozen.get(position);
+                if (disk.disk() instanceof Integer number) {
+                    numbers.put(item.target().key(), number);
+                }
                 sources.add(
                         new DeltaSender.Source(
                                 new Checkpoint.Part(item.target(), disk.size(), disk.stamp()),
@@ -170,6 +183,28 @@ public final class Capture implements AutoCloseable {
         } catch (IOException | CommandException e) {
             throw new Failure(e);
         }
+    }
+
+    /** Returns where a journal continues it, after {@link #freeze}; null if none does. */
+    Checkpoint.@Nullable Mark mark() throws Failure {
+        if (runner != null) {
+            return answer.position() instanceof Position position
+                    ? new Checkpoint.Mark(position, numbers)
+                    : null;
+        }
+        if (StreamEnd.read(vm) instanceof StreamEnd end
+                && end.disks().keySet().equals(Set.copyOf(stamps.values()))) {
+            stamps.forEach((key, stamp) ->
+                    numbers.put(key, Objects.requireNonNull(end.disks().get(stamp))));
+            return new Checkpoint.Mark(end.position(), numbers);
+        }
+        try {
+            // A failover would prefer this checkpoint to the changes that continue an earlier one.
+            StreamEnd.delete(vm);
+        } catch (IOException e) {
+            throw new Failure(e);
+        }
+        return null;
     }
 
     /** Resumes the VM if it is paused for the copy; fails if it has resumed by itself. */
@@ -226,6 +261,7 @@ public final class Capture implements AutoCloseable {
         boolean disk = target.kind() != Checkpoint.Kind.FILE;
         if (disk) {
             resting.add(file);
+            stamps.put(target.key(), file.stamp());
         }
         if (disk && runner != null) {
             // Opening it fails if a process is writing it after all.

@@ -1,5 +1,6 @@
 package io.queztl.cluster.checkpoint;
 
+import io.queztl.base.tls.TlsConnection;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.ClusterPart;
 import io.queztl.cluster.state.Change;
@@ -34,6 +35,7 @@ public final class CheckpointPart implements ClusterPart {
     private final Holdings holdings;
     private final Holder holder;
     private final Ancestry ancestry;
+    private final JournalReceiver journals;
     private final Map<String, Protection> protections = new HashMap<>(); // guarded by itself
     private boolean closed; // guarded by protections
     private long cleanedIndex = -1;
@@ -46,12 +48,19 @@ public final class CheckpointPart implements ClusterPart {
         holdings = new Holdings(cluster.home());
         holder = new Holder(cluster, holdings);
         ancestry = new Ancestry(cluster);
+        journals = new JournalReceiver(cluster, holdings);
         cluster.peerServer().add(CheckpointPeer.class, holder);
     }
 
     /** Returns what a failover needs. */
     public CheckpointRecovery recovery() {
         return new Recovery(cluster, ancestry);
+    }
+
+    /** Stores the changes that a runner sends. */
+    @Override
+    public boolean serve(TlsConnection connection, Runnable admitted) throws IOException {
+        return journals.serve(connection, admitted);
     }
 
     @Override
@@ -85,7 +94,7 @@ public final class CheckpointPart implements ClusterPart {
                     Protection protection =
                             protections.computeIfAbsent(
                                     vm.id(), _ -> new Protection(cluster, ancestry, vm));
-                    next = protection.step(state);
+                    next = protection.step(state).with(state.checkpoints().quorum(vm.id()));
                     Failovers.Entry entry = state.failovers().entry(vm.id());
                     Long loss = protection.loss(state);
                     if (!Objects.equals(loss, entry.loss())) {

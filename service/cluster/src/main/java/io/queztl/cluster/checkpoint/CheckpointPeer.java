@@ -1,5 +1,6 @@
 package io.queztl.cluster.checkpoint;
 
+import io.queztl.api.control.Mirroring.Position;
 import io.queztl.api.control.VmStream;
 import io.queztl.cluster.peer.Peers;
 import io.queztl.store.checkpoint.Checkpoint;
@@ -15,8 +16,9 @@ public interface CheckpointPeer extends Peers.Vital {
      * A checkpoint on a holder.
      *
      * @param current the latest time at which the VM was known to equal it
+     * @param reach how far its journal continues it; null if it is of no stream
      */
-    record Held(Checkpoint checkpoint, Instant current) {}
+    record Held(Checkpoint checkpoint, Instant current, @Nullable Position reach) {}
 
     /** Returns the node's checkpoint of a VM; null if it has none, or a damaged one. */
     @Nullable Checkpoint checkpoint(String vm) throws IOException;
@@ -41,10 +43,15 @@ public interface CheckpointPeer extends Peers.Vital {
     VmStream receive(String vm, String sender, long epoch, Checkpoint next, @Nullable Long parent)
             throws IOException, InterruptedException;
 
+    /**
+     * Opens a {@link Download} for the changes after a position, while this node restores the VM.
+     */
+    VmStream receiveJournal(String vm, long epoch, Position after) throws IOException;
+
     /** Refuses lower epochs from now on, and returns what the node has then. */
     @Nullable Held fence(String vm, long epoch) throws IOException;
 
-    /** Sends the node's checkpoint to a member that is restoring the VM in an epoch. */
+    /** Sends the node's checkpoint and journal to a member that is restoring the VM in an epoch. */
     void forward(String vm, String target, long epoch) throws IOException, InterruptedException;
 
     /** See {@link CheckpointRecovery#restore}. */

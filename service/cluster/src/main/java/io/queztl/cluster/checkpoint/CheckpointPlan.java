@@ -11,13 +11,12 @@ import io.queztl.images.disk.UnlockedImage;
 import io.queztl.node.LocalNode;
 import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.Lineage;
+import io.queztl.store.journal.StreamEnd;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmMetadata;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -40,11 +39,7 @@ public record CheckpointPlan(
     /** A file, and a text that changes when it is written or replaced. */
     public record Stamped(Path file, String stamp) {
         static Stamped of(Path file) throws IOException {
-            BasicFileAttributes status = Files.readAttributes(file, BasicFileAttributes.class);
-            return new Stamped(
-                    file,
-                    "%s %d %s"
-                            .formatted(status.fileKey(), status.size(), status.lastModifiedTime()));
+            return new Stamped(file, StreamEnd.stamp(file));
         }
 
         void requireUnchanged() throws IOException {

@@ -1,5 +1,6 @@
 package io.queztl.cluster.checkpoint;
 
+import io.queztl.api.control.Mirroring.Position;
 import io.queztl.api.needs.Action;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
@@ -7,6 +8,7 @@ import io.queztl.cluster.state.VmRecord;
 import io.queztl.linux.Reasons;
 import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.DeltaSender;
+import io.queztl.store.checkpoint.Lineage;
 import io.queztl.store.vm.StoredVm;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -48,6 +50,9 @@ final class Feed implements AutoCloseable {
 
         /** Reports a checkpoint that a node has, or one with the same content. */
         void confirmed(String node, Checkpoint checkpoint);
+
+        /** Reports that this was of the stopped VM, and begun at a {@link System#nanoTime}. */
+        void rested(String node, long nanos);
 
         /**
          * @param ofHolder false if no node could have received the checkpoint
@@ -142,12 +147,16 @@ final class Feed implements AutoCloseable {
             return null;
         }
         ancestry.verify(stored);
+        long begun = System.nanoTime();
         try (Capture capture =
                 new Capture(
                         cluster.local(),
                         stored,
                         () -> CheckpointPlan.of(cluster.local(), stored, Action.FAIL_OVER))) {
             reading = capture;
+            if (!capture.isLive() && !stored.isHere()) {
+                return null; // a migration's target may be continuing the stream
+            }
             CheckpointPlan plan = capture.plan();
             if (supply == null || !supply.covers(plan)) {
                 supply = supply(shipment, plan, stored);
@@ -155,34 +164,64 @@ final class Feed implements AutoCloseable {
             }
             Checkpoint parent = shipment.peer().checkpoint(vm);
             ancestry.requireCurrent(stored, parent);
-            List<DeltaSender.Source> sources =
-                    capture.freeze(parent == null ? List.of() : parent.parts(), false, false);
-            Checkpoint next =
-                    new Checkpoint(
-                            stored.title(),
-                            record.epoch(),
-                            listener.nextSequence(),
-                            capture.taken(),
-                            plan.metadata(),
-                            supply.result().spec(),
-                            plan.needsImage(),
-                            supply.result().contents(),
-                            sources.stream().map(DeltaSender.Source::part).toList(),
-                            null);
-            if (parent != null && next.hasSameContent(parent)) {
+            List<DeltaSender.Source> sources;
+            Checkpoint next;
+            Lineage lineage;
+            synchronized (ancestry.ordering(stored)) {
+                sources = capture.freeze(parent == null ? List.of() : parent.parts(), false, false);
+                next =
+                        new Checkpoint(
+                                stored.title(),
+                                record.epoch(),
+                                listener.nextSequence(),
+                                capture.taken(),
+                                plan.metadata(),
+                                supply.result().spec(),
+                                plan.needsImage(),
+                                supply.result().contents(),
+                                sources.stream().map(DeltaSender.Source::part).toList(),
+                                null,
+                                capture.mark());
+                lineage =
+                        parent != null && next.hasSameContent(parent)
+                                ? null
+                                : ancestry.advance(stored);
+            }
+            if (next.journal() != null && (parent == null || !isSameStream(parent, next))) {
+                requireSameDisks(plan, stored);
+            }
+            if (parent != null && lineage == null) {
                 capture.confirm();
                 shipment.peer().confirm(vm, parent.sequence(), next.taken());
             } else {
                 shipment.send(
-                        next.withLineage(ancestry.advance(stored)),
+                        next.withLineage(lineage),
                         parent,
                         record.epoch(),
                         sources,
                         capture::confirm);
             }
+            if (!capture.isLive()) {
+                listener.rested(node, begun);
+            }
             return next;
         } finally {
             reading = null;
+        }
+    }
+
+    private static boolean isSameStream(Checkpoint one, Checkpoint other) {
+        return one.position() instanceof Position first
+                && other.position() instanceof Position second
+                && first.stream().equals(second.stream());
+    }
+
+    /** A disk that was attached after the plan has begun the stream, and must not be left out. */
+    private void requireSameDisks(CheckpointPlan plan, StoredVm stored) throws IOException {
+        if (!CheckpointPlan.of(cluster.local(), stored, Action.FAIL_OVER)
+                .items()
+                .equals(plan.items())) {
+            throw new Capture.Failure(new IOException("the VM's files have just changed"));
         }
     }
 

@@ -11,6 +11,7 @@ import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.cluster.content.ContentReceiver;
 import io.queztl.cluster.migration.FolderSurvey;
+import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.DiskUnits;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.Log;
@@ -28,6 +29,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -147,9 +149,52 @@ final class FolderRestore {
         for (Checkpoint.Part part : checkpoint.parts()) {
             write(part.target(), copy.read(checkpoint.sequence(), part), draft);
         }
+        if (checkpoint.journal() instanceof Checkpoint.Mark mark) {
+            replay(draft, checkpoint, mark, copy);
+        }
         if (checkpoint.lineage() instanceof Lineage lineage) {
             lineage.write(draft);
         }
+    }
+
+    /** Skips the changes to disks that are no parts: temporary ones, and shared files. */
+    private static void replay(
+            StoredVm draft, Checkpoint checkpoint, Checkpoint.Mark mark, CheckpointCopy copy)
+            throws IOException {
+        Map<Integer, DiskImage> disks = new HashMap<>();
+        try {
+            for (Checkpoint.Part part : checkpoint.parts()) {
+                if (mark.disks().get(part.target().key()) instanceof Integer number
+                        && !disks.containsKey(number)) {
+                    disks.put(number, PartFile.open(part.target(), file(part.target(), draft)));
+                }
+            }
+            copy.replay(
+                    checkpoint,
+                    (_, change) -> {
+                        if (disks.get(change.disk()) instanceof DiskImage disk) {
+                            change.applyTo(disk);
+                        }
+                    });
+            for (DiskImage disk : disks.values()) {
+                disk.flush();
+            }
+        } finally {
+            for (DiskImage disk : disks.values()) {
+                try {
+                    disk.close();
+                } catch (IOException e) {
+                    Log.debug(
+                            FolderRestore.class, "closing a disk that is flushed, or given up", e);
+                }
+            }
+        }
+    }
+
+    private static Path file(Checkpoint.Target target, StoredVm draft) {
+        return target.kind() == Checkpoint.Kind.VOLUME
+                ? stage(draft, target.name())
+                : draft.folder().resolve(target.name());
     }
 
     /** Builds a folder among the copies that are set aside, with its volumes beside it. */
@@ -191,10 +236,7 @@ final class FolderRestore {
 
     private static void write(Checkpoint.Target target, DiskUnits units, StoredVm draft)
             throws IOException {
-        Path file =
-                target.kind() == Checkpoint.Kind.VOLUME
-                        ? stage(draft, target.name())
-                        : draft.folder().resolve(target.name());
+        Path file = file(target, draft);
         Files.createDirectories(Objects.requireNonNull(file.getParent()));
         if (target.kind() == Checkpoint.Kind.VOLUME) {
             VmFile.write(file.resolveSibling(LABELS), target);

@@ -1,5 +1,6 @@
 package io.queztl.cluster.checkpoint;
 
+import io.queztl.api.control.Mirroring.Position;
 import io.queztl.api.control.VmStream;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
@@ -15,7 +16,10 @@ import io.queztl.store.checkpoint.CheckpointCopy;
 import io.queztl.store.checkpoint.CopyUpdate;
 import io.queztl.store.checkpoint.DeltaSender;
 import io.queztl.store.checkpoint.Lineage;
+import io.queztl.store.journal.Journal;
 import io.queztl.store.vm.StoredVm;
+import java.io.ByteArrayInputStream;
+import java.io.DataInputStream;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -142,6 +146,21 @@ final class Holder implements CheckpointPeer {
         }
     }
 
+    @Override
+    public VmStream receiveJournal(String vm, long epoch, Position after) throws IOException {
+        if (!Objects.equals(restoring.get(vm), epoch)) {
+            throw conflict("it is not restoring the VM in epoch " + epoch);
+        }
+        Journal.Writer writer = holdings.obtain(vm).append(after, epoch);
+        return new Download(
+                message -> {
+                    DataInputStream in = new DataInputStream(new ByteArrayInputStream(message));
+                    writer.append(in.readUnsignedByte(), in);
+                },
+                writer::sync,
+                writer::close);
+    }
+
     /** Sets a checkpoint aside if it has writes that the VM's present lineage lacks. */
     private void preserve(String vm, CheckpointCopy copy, Lineage present) throws IOException {
         if (!(copy.checkpoint() instanceof Checkpoint held)
@@ -182,7 +201,8 @@ final class Holder implements CheckpointPeer {
                 confirmations.get(vm) instanceof Confirmation seen
                                 && seen.sequence() == last.sequence()
                         ? seen.time()
-                        : last.taken());
+                        : last.taken(),
+                copy.reach());
     }
 
     @Override
@@ -195,6 +215,8 @@ final class Holder implements CheckpointPeer {
         String supplied =
                 shipment.supply(spec, own.needsImage(), holdings.contents(vm, own), _ -> true)
                         .spec();
+        // First, so that the checkpoint never takes the node back behind its own journal.
+        shipment.sendJournal(copy, own, epoch);
         List<DeltaSender.Source> sources = new ArrayList<>();
         for (Checkpoint.Part part : own.parts()) {
             sources.add(new DeltaSender.Source(part, copy.read(own.sequence(), part), false));

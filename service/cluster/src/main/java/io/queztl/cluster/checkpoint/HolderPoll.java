@@ -33,8 +33,13 @@ record HolderPoll<T>(Map<String, T> answers, List<String> failures) {
         @Nullable T ask(CheckpointPeer peer) throws IOException;
     }
 
-    /** Asks all holders at once. */
-    static <T> HolderPoll<T> ask(Cluster cluster, Holders holders, Question<T> question)
+    /**
+     * Asks all holders at once.
+     *
+     * @param required those that are waited for even if they seem silent
+     */
+    static <T> HolderPoll<T> ask(
+            Cluster cluster, Holders holders, List<String> required, Question<T> question)
             throws InterruptedException {
         Map<String, Future<Optional<T>>> calls = new TreeMap<>();
         for (String node : holders.all()) {
@@ -56,6 +61,7 @@ record HolderPoll<T>(Map<String, T> answers, List<String> failures) {
         List<String> silent =
                 holders.all().stream()
                         .filter(node -> cluster.health().apply(node) == null)
+                        .filter(node -> !required.contains(node))
                         .toList();
         for (String node :
                 holders.all().stream().sorted(Comparator.comparing(silent::contains)).toList()) {

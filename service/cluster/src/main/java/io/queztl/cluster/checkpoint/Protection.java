@@ -21,6 +21,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,6 +55,9 @@ final class Protection implements Feed.Listener, AutoCloseable {
     private Instant phaseBegan = started;
     private boolean hasDiskData = true;
     private @Nullable CheckpointStatus published;
+
+    /** Null unless its flushes are to wait for the holders. */
+    private @Nullable QuorumKeeper keeper;
 
     /** Failures in a row; the times are those of {@link System#nanoTime}. */
     private record Trouble(String problem, boolean ofHolder, long first, long last) {
@@ -119,20 +123,73 @@ final class Protection implements Feed.Listener, AutoCloseable {
         }
         targets.forEach(node ->
                 feeds.computeIfAbsent(node, _ -> new Feed(cluster, ancestry, vm.id(), node, this)));
+        boolean synchronous =
+                state.vms().get(vm.id()) instanceof VmRecord record
+                        && record.placement().isSynchronous();
+        if (synchronous && keeper == null) {
+            keeper = new QuorumKeeper(cluster, vm.id(), this::checkpointNow);
+        } else if (!synchronous && keeper != null) {
+            keeper.close();
+            keeper = null;
+        }
         publish();
         Duration interval = cluster.scaled(interval(state));
+        // A drained node is better than flushes that wait.
+        boolean needsAny =
+                synchronous
+                        && others(state).noneMatch(member -> !member.drained() && isUsable(member));
         List<HolderPlan.Candidate> others =
-                state.members().values().stream()
-                        .filter(member -> !member.name().equals(cluster.self()))
-                        .map(member -> candidate(member, interval))
-                        .toList();
-        return HolderPlan.next(
-                vm.id(),
-                cluster.self(),
-                listed,
-                others,
-                started,
-                interval.multipliedBy(LAG_INTERVALS));
+                others(state).map(member -> candidate(member, interval, needsAny)).toList();
+        Holders next =
+                HolderPlan.next(
+                        vm.id(),
+                        cluster.self(),
+                        listed,
+                        others,
+                        started,
+                        interval.multipliedBy(LAG_INTERVALS));
+        if (keeper != null) {
+            keeper.follow(new QuorumKeeper.Wishes(next, mayBeAlone(state)));
+        }
+        return next;
+    }
+
+    /** With room for three copies, flushes wait for a holder however long that takes. */
+    private boolean mayBeAlone(ClusterState state) {
+        // A daemon that has just started has not heard from the other node yet.
+        boolean settled =
+                Duration.between(started, Instant.now()).compareTo(cluster.scaled(PASSING)) > 0;
+        return state.members().size() <= HolderPlan.COPIES
+                && others(state).allMatch(member -> settled && !isUsable(member));
+    }
+
+    private Stream<Member> others(ClusterState state) {
+        return state.members().values().stream()
+                .filter(member -> !member.name().equals(cluster.self()));
+    }
+
+    private boolean isUsable(Member member) {
+        return cluster.health().apply(member.name()) != null
+                && !isFailing(member, cluster.scaled(PASSING));
+    }
+
+    private boolean isFailing(Member member, Duration time) {
+        return troubles.get(member.name()) instanceof Trouble trouble
+                && trouble.ofHolder()
+                && trouble.outlasts(time);
+    }
+
+    private synchronized void checkpointNow(String node) {
+        if (feeds.get(node) instanceof Feed feed) {
+            feed.wake();
+        }
+    }
+
+    @Override
+    public synchronized void rested(String node, long nanos) {
+        if (keeper != null && feeds.containsKey(node)) {
+            keeper.rested(node, nanos);
+        }
     }
 
     /** Returns what the VM's {@link Failovers.Entry#loss} should be after a {@link #step}. */
@@ -154,14 +211,12 @@ final class Protection implements Feed.Listener, AutoCloseable {
                         (long) bound);
     }
 
-    private HolderPlan.Candidate candidate(Member member, Duration interval) {
+    private HolderPlan.Candidate candidate(Member member, Duration interval, boolean evenDrained) {
         return new HolderPlan.Candidate(
                 member.name(),
                 cluster.health().apply(member.name()) != null,
-                member.drained(),
-                troubles.get(member.name()) instanceof Trouble trouble
-                        && trouble.ofHolder()
-                        && trouble.outlasts(interval.multipliedBy(FAILING_INTERVALS)),
+                member.drained() && !(evenDrained && isUsable(member)),
+                isFailing(member, interval.multipliedBy(FAILING_INTERVALS)),
                 confirmed.get(member.name()));
     }
 
@@ -202,9 +257,12 @@ final class Protection implements Feed.Listener, AutoCloseable {
     /** The age is that of the oldest checkpoint that a failover might use. */
     private void publish() {
         ClusterState state = cluster.store().current();
+        QuorumKeeper.Report report = keeper == null ? QuorumKeeper.Report.NONE : keeper.report();
+        // Until then, the holders would promise more than a failover keeps.
         List<String> nodes =
                 state.checkpoints().holders(vm.id()).stream()
                         .filter(confirmed::containsKey)
+                        .filter(_ -> !report.beginning())
                         .toList();
         CheckpointStatus status =
                 new CheckpointStatus(
@@ -213,7 +271,11 @@ final class Protection implements Feed.Listener, AutoCloseable {
                                 .min(Comparator.naturalOrder())
                                 .orElse(null),
                         nodes,
-                        problem(state));
+                        Stream.of(problem(state), report.problem())
+                                .filter(Objects::nonNull)
+                                .reduce((one, other) -> other + "; " + one)
+                                .orElse(null),
+                        report.synchronous());
         if (status.equals(published)) {
             return;
         }
@@ -236,11 +298,7 @@ final class Protection implements Feed.Listener, AutoCloseable {
     }
 
     private @Nullable String problem(ClusterState state) {
-        boolean alone =
-                state.members().values().stream()
-                        .allMatch(
-                                member -> member.drained() || member.name().equals(cluster.self()));
-        if (alone && feeds.isEmpty()) {
+        if (others(state).allMatch(Member::drained) && feeds.isEmpty()) {
             return "no other node can keep it; add a node, or end a drain";
         }
         return troubles.entrySet().stream()
@@ -255,6 +313,9 @@ final class Protection implements Feed.Listener, AutoCloseable {
     @Override
     public synchronized void close() {
         feeds.values().forEach(Feed::close);
+        if (keeper != null) {
+            keeper.close();
+        }
         feeds.clear();
     }
 }

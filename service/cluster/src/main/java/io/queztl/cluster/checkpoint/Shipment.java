@@ -1,5 +1,6 @@
 package io.queztl.cluster.checkpoint;
 
+import io.queztl.api.control.Mirroring.Position;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.cluster.content.ContentPeer;
@@ -9,7 +10,9 @@ import io.queztl.cluster.content.TransferMeter;
 import io.queztl.cluster.content.Upload;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.store.checkpoint.Checkpoint;
+import io.queztl.store.checkpoint.CheckpointCopy;
 import io.queztl.store.checkpoint.DeltaSender;
+import io.queztl.store.journal.JournalFormat;
 import io.queztl.store.transfer.Content;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -64,6 +67,21 @@ final class Shipment {
                         cluster.home(), cluster.peers().service(node, ContentPeer.class), meter);
         return new Supplied(
                 VmSpecJson.write(supplied.named(null), cluster.home()), sender.send(contents, own));
+    }
+
+    /** Sends the changes that continue a holder's checkpoint, if there are any. */
+    void sendJournal(CheckpointCopy copy, Checkpoint stored, long epoch)
+            throws IOException, InterruptedException {
+        if (stored.position() instanceof Position after && !after.equals(copy.reach())) {
+            Upload.send(
+                    peer.receiveJournal(vm, epoch, after),
+                    meter,
+                    out ->
+                            copy.replay(
+                                    stored,
+                                    (number, change) ->
+                                            out.send(JournalFormat.encode(number, change))));
+        }
     }
 
     /**

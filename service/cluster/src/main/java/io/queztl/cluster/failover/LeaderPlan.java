@@ -7,6 +7,7 @@ import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.Damage;
 import io.queztl.cluster.state.FailoverChange;
 import io.queztl.cluster.state.Failovers;
+import io.queztl.cluster.state.Quorum;
 import io.queztl.cluster.state.Setting;
 import io.queztl.cluster.state.VmRecord;
 import java.util.ArrayList;
@@ -145,6 +146,7 @@ final class LeaderPlan {
                     : new Cancel(vm, revoke);
         }
         String reason = lateNode(vm, silent, late);
+        reason = reason != null ? reason : choice.shortfall(vm);
         // A folder that has gone back in time has nothing that its checkpoint lacks.
         reason = reason != null || damage == Damage.OUTDATED ? reason : excessLoss(state, vm);
         if (reason != null) {
@@ -174,6 +176,8 @@ final class LeaderPlan {
         Long promise = state.failovers().entry(vm.id()).loss();
         long lease = Math.ceilDiv(times.length(state, vm.node()), LeaseTimes.SECOND);
         if (Double.isInfinite(bound)
+                || state.checkpoints().quorum(vm.id()) instanceof Quorum quorum
+                        && quorum.isLossless()
                 || promise != null && (promise == 0 || promise + lease <= bound)) {
             return null;
         }
@@ -205,6 +209,10 @@ final class LeaderPlan {
         if (!pending.ordered()
                 && !pending.keepers().contains(decision.node())
                 && lateNode(vm, pending.keepers(), late) instanceof String reason) {
+            return explain(state, vm, reason, now);
+        }
+        if (!pending.keepers().contains(decision.node())
+                && choice.shortfall(vm) instanceof String reason) {
             return explain(state, vm, reason, now);
         }
         if (!pending.declined().isEmpty()) {

@@ -6,6 +6,7 @@ import io.queztl.cluster.scheduler.Scheduler;
 import io.queztl.cluster.scheduler.Workload;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.Failovers;
+import io.queztl.cluster.state.Quorum;
 import io.queztl.cluster.state.VmRecord;
 import java.util.List;
 import java.util.Set;
@@ -52,6 +53,13 @@ final class NodeChoice {
             }
         }
         return afresh(vm, except);
+    }
+
+    /** Returns why a restore from the nodes that answer must wait for the user; null if not. */
+    @Nullable String shortfall(VmRecord vm) {
+        return state.checkpoints().quorum(vm.id()) instanceof Quorum quorum
+                ? state.failovers().mustWait(vm, quorum.shortfall(answering::contains))
+                : null;
     }
 
     /** Chooses a node that builds a new folder: another if possible, or else the VM's own. */

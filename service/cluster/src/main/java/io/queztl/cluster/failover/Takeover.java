@@ -7,6 +7,7 @@ import io.queztl.cluster.checkpoint.CheckpointRecovery;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.FailoverChange;
+import io.queztl.cluster.state.VmChange;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.cluster.view.VmRecords;
 import io.queztl.images.disk.Ceph;
@@ -20,6 +21,7 @@ import io.queztl.store.vm.VmLock;
 import io.queztl.store.vm.VmStore;
 import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.List;
 
 /** The steps of the node that a VM fails over to. Each may be repeated after a crash. */
@@ -98,13 +100,24 @@ final class Takeover {
             }
         }
         CheckpointRecovery.Fenced fenced = checkpoints.fence(vm.id(), vm.epoch());
+        String loss = fenced.loss(Instant.now());
+        if (loss != null) { // first, since no step is repeated once the folder exists
+            String reason = vm.reason() == null ? "failed over" : vm.reason().text();
+            cluster.store()
+                    .commit(
+                            new VmChange.ExplainVm(
+                                    vm.id(),
+                                    cluster.self(),
+                                    new VmRecord.Reason(reason + "; " + loss, true)));
+        }
         checkpoints.restore(vm.id(), fenced, cluster.self(), vm.epoch());
-        String loss =
-                fenced.hasDiskData()
-                        ? "; what it wrote to local disks after %s is lost"
-                                .formatted(fenced.taken())
-                        : "";
-        cluster.log().accept("VM '%s' is failing over to this node%s.".formatted(vm.name(), loss));
+        cluster.log()
+                .accept(
+                        "VM '%s' is failing over to this node%s."
+                                .formatted(vm.name(), loss == null ? "" : "; " + loss));
+        if (loss != null) {
+            folder(vm).recordWarning("the VM has failed over, and %s.".formatted(loss));
+        }
     }
 
     /** Builds the folder of a VM without checkpoints, all of whose disks are in Ceph. */

@@ -246,7 +246,7 @@ final class LocalMembers {
         for (StoredVm vm : local.store().unsorted()) {
             String id = vm.id();
             if (state.groups().groupOf(id) != null
-                    || !id.equals(vm.metadata().labels().get(MemberDefinitions.OWNED_LABEL))) {
+                    || !MemberDefinitions.isOwned(id, vm.metadata().labels())) {
                 continue;
             }
             found = true;

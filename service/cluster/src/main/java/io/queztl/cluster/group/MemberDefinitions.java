@@ -32,7 +32,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Derives the definitions of a group's VMs from the one that the user gave. */
-final class MemberDefinitions {
+public final class MemberDefinitions {
     /** The label of a member that has the name of its group. */
     static final String GROUP_LABEL = "io.queztl.group";
 
@@ -215,5 +215,10 @@ final class MemberDefinitions {
                         startPeriod,
                         first.toNanos(),
                         0));
+    }
+
+    /** Returns whether a VM is a member or the template of a group, and no copy of one. */
+    public static boolean isOwned(String id, Map<String, String> labels) {
+        return id.equals(labels.get(OWNED_LABEL));
     }
 }

@@ -1,5 +1,6 @@
 package io.queztl.cluster.member;
 
+import io.queztl.base.tls.TlsConnection;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.ClusterStore;
 import java.io.IOException;
@@ -23,6 +24,16 @@ public interface ClusterPart extends AutoCloseable {
      * Throws a {@code CommandException} if a member, which answers, must not leave without force.
      */
     default void checkLeave(String member) throws IOException, InterruptedException {}
+
+    /**
+     * Serves a connection from a key that no member has, if the part knows that key.
+     *
+     * @param admitted to be run first in that case
+     * @return false to leave it to others
+     */
+    default boolean serve(TlsConnection connection, Runnable admitted) throws IOException {
+        return false;
+    }
 
     /** Stops the part because the daemon exits or the node leaves. VMs keep running. */
     @Override

@@ -10,6 +10,7 @@ import io.queztl.base.process.NodeLog;
 import io.queztl.base.process.ServiceLoop;
 import io.queztl.base.tls.Identity;
 import io.queztl.base.tls.MutualTls;
+import io.queztl.base.tls.TlsConnection;
 import io.queztl.cluster.peer.PeerListener;
 import io.queztl.cluster.peer.TlsPeers;
 import io.queztl.cluster.raft.AddressBook;
@@ -154,7 +155,11 @@ final class RunningMember implements AutoCloseable {
         try {
             listener =
                     PeerListener.open(
-                            node.address().rpc(), identity, this::trusts, cluster.peerServer());
+                            node.address().rpc(),
+                            identity,
+                            this::trusts,
+                            cluster.peerServer(),
+                            this::serve);
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
@@ -180,6 +185,15 @@ final class RunningMember implements AutoCloseable {
             PassBudget budget = new PassBudget(RECONCILE, System.nanoTime());
             loop("queztl-" + name, "the cluster's " + name, () -> reconcile(part, budget));
         }
+    }
+
+    private boolean serve(TlsConnection connection, Runnable admitted) throws IOException {
+        for (ClusterPart part : parts) {
+            if (part.serve(connection, admitted)) {
+                return true;
+            }
+        }
+        return false;
     }
 
     private boolean reconcile(ClusterPart part, PassBudget budget)

@@ -120,10 +120,15 @@ final class ClusterMigrations implements MigrationService {
                         "it is migrating to that node; drain the node again afterwards.");
             }
         }
-        DrainResult vms = new DrainResult(result.migrated(), failed, result.anchoredConnections());
-        return drain.wasCancelled()
-                ? vms
-                : new DataDrain(cluster, node, options, progress).run(vms);
+        DrainResult vms =
+                new DrainResult(
+                        result.migrated(),
+                        failed,
+                        result.anchoredConnections(),
+                        Map.of(),
+                        Map.of(),
+                        drain.wasCancelled());
+        return vms.cancelled() ? vms : new DataDrain(cluster, node, options, progress).run(vms);
     }
 
     @Override

@@ -65,19 +65,22 @@ final class DataDrain {
             } else {
                 move(
                         what,
-                        nodeOf(snapshot.vm()),
+                        nodeOf(snapshot),
                         target ->
                                 sender.sendSnapshot(
                                         snapshot.name(), target, bytesPerSecond, progress));
             }
         }
         return new DrainResult(
-                vms.migrated(), vms.failed(), vms.anchoredConnections(), moved, left);
+                vms.migrated(), vms.failed(), vms.anchoredConnections(), moved, left, false);
     }
 
-    private @Nullable String nodeOf(@Nullable String vm) {
+    private @Nullable String nodeOf(SnapshotInfo snapshot) {
         return cluster.store().current().vms().values().stream()
-                .filter(record -> record.name().equals(vm))
+                .filter(record ->
+                        snapshot.vmId() == null
+                                ? record.name().equals(snapshot.vm())
+                                : record.id().equals(snapshot.vmId()))
                 .map(VmRecord::node)
                 .findAny()
                 .orElse(null);

@@ -25,6 +25,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -161,16 +162,59 @@ public final class ClusterNetworks implements NetworkService {
     }
 
     @Override
-    public String remove(String network) {
+    public List<String> users(String network) {
+        NetworkInfo found = get(network);
+        return found.spansCluster()
+                ? unchecked(() -> configured(found.name()))
+                : local.users(network);
+    }
+
+    /** The state may lag behind a node that answers, so it only supplies the names. */
+    private List<String> configured(String network) throws InterruptedException {
+        ClusterState state = cluster.store().current();
+        Map<String, List<String>> referenced = nodes.ask(nodes.members(), NodeNetworks::referenced);
+        List<String> names = new ArrayList<>(local.users(network));
+        for (String node : new TreeSet<>(state.members().keySet())) {
+            List<String> answer = referenced.get(node);
+            if (node.equals(cluster.self()) || (answer != null && !answer.contains(network))) {
+                continue;
+            }
+            List<String> recorded = reserving(state, node, network);
+            names.addAll(
+                    recorded.isEmpty() && answer != null
+                            ? List.of("a VM of node '%s'".formatted(node))
+                            : recorded);
+        }
+        return names;
+    }
+
+    private static List<String> reserving(ClusterState state, String node, String network) {
+        return state.vms().values().stream()
+                .filter(vm ->
+                        vm.node().equals(node)
+                                && state.networks()
+                                        .reservation(vm.id())
+                                        .addresses()
+                                        .containsKey(network))
+                .map(VmRecord::name)
+                .sorted()
+                .toList();
+    }
+
+    @Override
+    public String remove(String network, @Nullable Boolean despiteStopped) {
         NetworkInfo found = local.damaged().containsKey(network) ? null : get(network);
         if (found == null || !found.spansCluster()) {
-            return local.remove(network);
+            return local.remove(network, despiteStopped);
         }
         return unchecked(() -> {
             NetworkChange removal = new NetworkChange.RemoveNetwork(found.name(), found.id());
             // A group is named before its members, which would only be replaced.
             ClusterState _ = removal.apply(cluster.store().latest());
-            NetworkStore.checkUnused(found, users(found));
+            NetworkStore.checkUnused(found, running(found));
+            if (!Boolean.TRUE.equals(despiteStopped)) {
+                NetworkStore.checkUnused(found, configured(found.name()));
+            }
             cluster.store().commit(removal);
             syncAll();
             return found.name();
@@ -178,7 +222,7 @@ public final class ClusterNetworks implements NetworkService {
     }
 
     /** The running VMs in a network, and those of silent nodes that may be running. */
-    private List<String> users(NetworkInfo network) throws InterruptedException {
+    private List<String> running(NetworkInfo network) throws InterruptedException {
         ClusterState state = cluster.store().latest();
         Map<String, List<Member>> running = membersByNode(network);
         List<String> names = new ArrayList<>();
@@ -186,13 +230,11 @@ public final class ClusterNetworks implements NetworkService {
             members.forEach(
                     vm -> names.add(vm.names().isEmpty() ? vm.address() : vm.names().getFirst()));
         }
-        for (VmRecord vm : state.vms().values()) {
-            if (!running.containsKey(vm.node())
-                    && state.networks()
-                            .reservation(vm.id())
-                            .addresses()
-                            .containsKey(network.name())) {
-                names.add("%s (node '%s' does not answer)".formatted(vm.name(), vm.node()));
+        for (String node : state.members().keySet()) {
+            if (!running.containsKey(node)) {
+                for (String vm : reserving(state, node, network.name())) {
+                    names.add("%s (node '%s' does not answer)".formatted(vm, node));
+                }
             }
         }
         return names;

@@ -40,17 +40,30 @@ public final class PeerListener implements AutoCloseable {
     private final MutualTls tls;
     private final Predicate<String> isMember;
     private final RpcServer server;
+    private final Guests guests;
     private final Set<Socket> open = ConcurrentHashMap.newKeySet();
     private final Deque<Socket> strangers = new ConcurrentLinkedDeque<>();
 
     private final Thread acceptor =
             Thread.ofPlatform().daemon().name("queztl-peers").unstarted(this::acceptAll);
 
+    /** Serves the clients that are known by another key than a member's, in their own protocol. */
+    @FunctionalInterface
+    public interface Guests {
+        /**
+         * Returns false, without reading, for an unknown key; otherwise runs {@code admitted}
+         * first.
+         */
+        boolean serve(TlsConnection connection, Runnable admitted) throws IOException;
+    }
+
     private PeerListener(
             ServerSocket listener,
             Identity identity,
             Predicate<String> isMember,
-            RpcServer server) {
+            RpcServer server,
+            Guests guests) {
+        this.guests = guests;
         this.listener = listener;
         this.isMember = isMember;
         this.server = server;
@@ -66,7 +79,8 @@ public final class PeerListener implements AutoCloseable {
             InetSocketAddress address,
             Identity identity,
             Predicate<String> isMember,
-            RpcServer server)
+            RpcServer server,
+            Guests guests)
             throws IOException {
         ServerSocket socket = new ServerSocket();
         try {
@@ -76,7 +90,7 @@ public final class PeerListener implements AutoCloseable {
             socket.close();
             throw e;
         }
-        PeerListener listener = new PeerListener(socket, identity, isMember, server);
+        PeerListener listener = new PeerListener(socket, identity, isMember, server, guests);
         listener.acceptor.start();
         return listener;
     }
@@ -106,6 +120,8 @@ public final class PeerListener implements AutoCloseable {
         try (TlsConnection connection = tls.accept(socket, STRANGER_TIMEOUT)) {
             if (isMember.test(connection.peer())) {
                 strangers.remove(socket);
+            } else if (guests.serve(connection, () -> strangers.remove(socket))) {
+                return;
             } else {
                 socket.setSoTimeout(Math.toIntExact(STRANGER_TIMEOUT.toMillis()));
             }

@@ -11,6 +11,7 @@ public sealed interface Change
                 NetworkChange,
                 SettingChange,
                 TokenChange,
+                BackupChange,
                 FailoverChange,
                 CheckpointChange,
                 GroupChange,

@@ -1,6 +1,7 @@
 package io.queztl.cluster.state;
 
-import java.util.Map;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** A change of the {@link CheckpointHolders}. */
 public sealed interface CheckpointChange extends Change {
@@ -18,13 +19,48 @@ public sealed interface CheckpointChange extends Change {
             if (record == null || !record.node().equals(node) || record.epoch() != epoch) {
                 return state;
             }
-            Map<String, CheckpointHolders.Holders> vms =
-                    ClusterState.with(
-                            state.checkpoints().vms(),
+            return CheckpointHolders.set(state, vm, holders, state.checkpoints().quorum(vm));
+        }
+    }
+
+    /**
+     * Replaces the {@link Quorum} of a VM; does nothing unless it is on that node, with that epoch.
+     *
+     * @param previous the generation that it replaces, or 0, so that a late commit does no harm
+     */
+    record SetQuorum(
+            String vm,
+            String node,
+            long epoch,
+            long previous,
+            @Nullable String writer,
+            List<String> nodes,
+            boolean alone)
+            implements CheckpointChange {
+        @Override
+        public int version() {
+            return Quorum.VERSION;
+        }
+
+        @Override
+        public ClusterState apply(ClusterState state) {
+            Quorum old = state.checkpoints().quorum(vm);
+            boolean due =
+                    state.vms().get(vm) instanceof VmRecord record
+                            && record.node().equals(node)
+                            && record.epoch() == epoch
+                            && record.placement().isSynchronous()
+                            && !state.failovers().isPending(vm)
+                            && previous == (old == null ? 0 : old.generation())
+                            // A node that is no longer listed may have deleted its copy.
+                            && state.checkpoints().of(vm).all().containsAll(nodes);
+            return due
+                    ? CheckpointHolders.set(
+                            state,
                             vm,
-                            holders.all().isEmpty() ? null : holders);
-            vms.keySet().retainAll(state.vms().keySet());
-            return state.withCheckpoints(new CheckpointHolders(vms));
+                            state.checkpoints().of(vm),
+                            new Quorum(state.index() + 1, epoch, writer, nodes, alone))
+                    : state;
         }
     }
 }

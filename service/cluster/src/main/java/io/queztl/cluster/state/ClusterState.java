@@ -28,7 +28,7 @@ public record ClusterState(
         Groups groups,
         Volumes volumes) {
     /** The highest {@link Change#version} that this Queztl supports. */
-    public static final int VERSION = 4;
+    public static final int VERSION = 5;
 
     /** The {@link #VERSION} of the previous release. A node that supports less cannot join. */
     public static final int PREVIOUS_VERSION = 4;

@@ -26,6 +26,11 @@ public sealed interface FailoverChange extends Change {
     record SetHa(String vm, String node, PlacementSpec.Ha ha, String definition)
             implements FailoverChange {
         @Override
+        public int version() {
+            return ha == PlacementSpec.Ha.CHECKPOINTS ? Quorum.VERSION : 2;
+        }
+
+        @Override
         public ClusterState apply(ClusterState state) {
             VmRecord record = existing(state, vm);
             VmChange redefine =
@@ -34,6 +39,10 @@ public sealed interface FailoverChange extends Change {
             ClusterState changed =
                     redefine.apply(
                             state.withVm(vm, record.withPlacement(record.placement().withHa(ha))));
+            if (!record.placement().withHa(ha).isSynchronous()
+                    && state.checkpoints().quorum(vm) != null) {
+                changed = CheckpointHolders.set(changed, vm, state.checkpoints().of(vm), null);
+            }
             return Failovers.set(changed, vm, state.failovers().entry(vm).wanted(false));
         }
     }

@@ -147,6 +147,19 @@ public record Failovers(Map<String, Entry> vms, Map<String, Long> graces) {
         return pending == null ? null : "failing over when its old lease has run out";
     }
 
+    /**
+     * Returns why a VM's failover waits for its user; null if it does not.
+     *
+     * @param shortfall see {@link Quorum#shortfall}
+     */
+    public @Nullable String mustWait(VmRecord vm, @Nullable String shortfall) {
+        return shortfall == null
+                        || entry(vm.id()).pending() instanceof Pending pending && pending.ordered()
+                ? null
+                : "%s; 'queztl cluster failover %s' accepts the loss"
+                        .formatted(shortfall, vm.name());
+    }
+
     /** Refuses a change of a VM that is failing over. */
     public void requireNotPending(VmRecord vm) {
         if (isPending(vm.id())) {

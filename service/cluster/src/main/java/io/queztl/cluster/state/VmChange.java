@@ -1,5 +1,6 @@
 package io.queztl.cluster.state;
 
+import io.queztl.api.spec.PlacementSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import org.jspecify.annotations.Nullable;
@@ -14,6 +15,9 @@ public sealed interface VmChange extends Change {
     record AddVm(VmRecord vm) implements VmChange {
         @Override
         public int version() {
+            if (vm.placement().ha() == PlacementSpec.Ha.CHECKPOINTS) {
+                return Quorum.VERSION;
+            }
             return vm.placement().isDefault() && vm.reason() == null ? 1 : 2;
         }
 

@@ -10,6 +10,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.content.DataPeer;
 import io.queztl.cluster.member.Cluster;
+import io.queztl.cluster.state.VmRecord;
 import io.queztl.node.Route;
 import io.queztl.node.VmRouter;
 import io.queztl.store.snapshot.SnapshotStore;
@@ -123,9 +124,20 @@ final class ClusterSnapshots implements SnapshotService {
     public List<SnapshotInfo> list() {
         List<SnapshotInfo> all = new ArrayList<>();
         askAll(node -> of(node).list())
-                .forEach((node, list) -> list.forEach(snapshot -> all.add(snapshot.on(node))));
+                .forEach((node, list) ->
+                        list.forEach(
+                                snapshot -> all.add(snapshot.on(node, vmName(snapshot, node)))));
         all.sort(Comparator.comparing(SnapshotInfo::name));
         return all;
+    }
+
+    /** The VM may have migrated away from its snapshot. */
+    private String vmName(SnapshotInfo snapshot, String node) {
+        return snapshot.vmId() instanceof String id
+                        && cluster.store().current().vms().get(id) instanceof VmRecord vm
+                        && !vm.node().equals(node)
+                ? vm.name()
+                : snapshot.vm();
     }
 
     @Override
@@ -156,7 +168,8 @@ final class ClusterSnapshots implements SnapshotService {
     }
 
     @Override
-    public String rollback(String snapshot, String vm, Consumer<String> progress)
+    public String rollback(
+            String snapshot, String vm, Consumer<String> progress, @Nullable Boolean fromOtherVm)
             throws IOException, InterruptedException {
         return router.call(
                 vm,
@@ -172,7 +185,7 @@ final class ClusterSnapshots implements SnapshotService {
                                 .service(holder, DataPeer.class)
                                 .sendSnapshot(snapshot, member(route), 0, _ -> {});
                     }
-                    return route.node().snapshots().rollback(snapshot, key, progress);
+                    return route.node().snapshots().rollback(snapshot, key, progress, fromOtherVm);
                 });
     }
 }

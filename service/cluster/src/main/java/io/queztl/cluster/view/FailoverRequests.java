@@ -12,6 +12,7 @@ import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.FailoverChange;
 import io.queztl.cluster.state.Failovers;
+import io.queztl.cluster.state.Quorum;
 import io.queztl.cluster.state.VmChange;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.images.disk.ImageFormat;
@@ -119,6 +120,12 @@ final class FailoverRequests implements FailoverService {
                     ErrorCode.CONFLICT,
                     "cannot fail VM '%s' over: %s.".formatted(record.name(), obstacle));
         }
+        if (state.checkpoints().quorum(record.id()) instanceof Quorum quorum
+                && quorum.shortfall(node -> cluster.health().apply(node) != null)
+                        instanceof String shortfall) {
+            progress.accept(
+                    "warning: VM '%s' may lose data: %s.".formatted(record.name(), shortfall));
+        }
         state =
                 cluster.store()
                         .commit(
@@ -126,7 +133,11 @@ final class FailoverRequests implements FailoverService {
                                         record.id(), record.epoch(), !away));
         progress.accept("waiting until the VM's lease has run out and another node has it ...");
         state = await(state, record.id(), (now, _) -> now.failovers().isPending(record.id()));
-        return state.vms().getOrDefault(record.id(), record).node();
+        VmRecord moved = state.vms().getOrDefault(record.id(), record);
+        if (moved.reason() instanceof VmRecord.Reason reason) {
+            progress.accept("VM '%s' has %s.".formatted(moved.name(), reason.text()));
+        }
+        return moved.node();
     }
 
     @Override

@@ -44,7 +44,7 @@ final class FailoverRules {
         int nodes = cluster.store().current().members().size();
         if (nodes < ENOUGH_NODES) {
             warnings.accept(
-                    "queztl: warning: failover needs three nodes, and the cluster has %d; until then the VM pauses whenever the only voter is down."
+                    "queztl: warning: failover needs three nodes, and the cluster has %d; until then the VM pauses whenever the only voter is down, and its flushes wait for no node that is down."
                             .formatted(nodes));
         }
     }

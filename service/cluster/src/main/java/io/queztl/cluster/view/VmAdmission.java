@@ -123,7 +123,7 @@ final class VmAdmission {
                 creations.end(request.id());
                 if (displaced != null) {
                     progress.accept(
-                            "queztl: the stopped VM '%s' has been renamed to '%s'; 'queztl rm %s' deletes it."
+                            "queztl: warning: the stopped VM '%s' has been renamed to '%s'; 'queztl rm %s' deletes it."
                                     .formatted(
                                             requested, displaced.newName(), displaced.newName()));
                 }

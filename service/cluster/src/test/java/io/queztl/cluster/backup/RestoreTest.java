@@ -16,6 +16,7 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.api.spec.VolumePaths;
 import io.queztl.images.disk.ImageFormat;
+import io.queztl.images.disk.Images;
 import io.queztl.images.ext4.Ext4Writer;
 import io.queztl.images.tree.FileTree;
 import io.queztl.images.tree.Spool;
@@ -27,6 +28,7 @@ import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
+import io.queztl.vmm.config.ShareConfig;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -55,6 +57,7 @@ class RestoreTest extends BackupsFixture {
             {"version": 1, "Image": "web",
              "Config": {"Labels": {"com.docker.compose.project": "shop"}},
              "HostConfig": {"Binds": ["uploads:/up:rw"], "NetworkMode": "shop", "Dns": null,
+                            "Links": ["/db:/web/db"],
                             "PortBindings": {"80/tcp": [{"HostPort": "8080"}]}},
              "Mounts": [{"Source": "uploads", "Target": "/up"}]}
             """;
@@ -87,7 +90,8 @@ class RestoreTest extends BackupsFixture {
     private List<String> restore(List<String> labels, @Nullable String suffix, boolean useVolumes)
             throws InterruptedException {
         return backups.restoreAll(
-                new RestoreRequest(List.of(), labels, false, null, null, suffix, useVolumes, false),
+                new RestoreRequest(
+                        List.of(), labels, false, null, null, suffix, useVolumes, false, false),
                 place,
                 printed::add);
     }
@@ -135,20 +139,21 @@ class RestoreTest extends BackupsFixture {
             String successor = backUp("web");
             backups.prune("web", place, new Retention(1, 0, 0, 0), false, printed::add);
 
-            assertThat(Chosen.of(listed, "web", now, printed::add).name()).isEqualTo(successor);
+            assertThat(new BackupChoice(listed, Map.of(), now, printed::add).of("web").name())
+                    .isEqualTo(successor);
         }
     }
 
     @Test
-    void copyBesideItsOriginal_hasNoPortsAliasesOrProject() throws Exception {
+    void copyBesideItsOriginal_hasItsOwnNetwork_andNoPortsOrProject() throws Exception {
         backups.restore("web", place, "copy", printed::add);
         assertThat(PublishedPorts.of(spec("copy").devices())).isEmpty();
         assertThat(spec("copy").networks())
-                .containsExactly(new Membership("shop", List.of(), null));
+                .containsExactly(new Membership("shop-copy", List.of("front", "web"), null));
         assertThat(node.store().get("copy").metadata().labels()).isEmpty();
         assertThat(node.store().get("copy").folder().resolve(StoredVm.CONTAINER))
                 .content()
-                .contains("\"uploads-restored-1:/up:rw\"")
+                .contains("\"uploads-restored-1:/up:rw\"", "\"Links\":[]")
                 .doesNotContain("8080", "compose", "\"uploads\"");
         assertThat(printed).anyMatch(line -> line.contains("none of its ports"));
     }
@@ -162,6 +167,100 @@ class RestoreTest extends BackupsFixture {
                 .containsExactly(new Membership("shop-2", List.of("front", "web"), null));
         assertThat(node.networks().get("shop-2").subnet())
                 .isNotEqualTo(node.networks().get("shop").subnet());
+    }
+
+    @Test
+    void nameOfAVm_meansItsOwnBackups_alsoAfterARename() throws Exception {
+        node.store().rename(node.store().get("worker"), "clerk");
+        define("worker", Map.of());
+        Retention one = new Retention(1, 0, 0, 0);
+        assertThatThrownBy(() -> backups.restore("worker", place, "copy", printed::add))
+                .hasMessageContaining("now named 'clerk'");
+        assertThatThrownBy(() -> backups.prune("worker", place, one, true, printed::add))
+                .hasMessageContaining("no backup");
+        backUp("worker");
+        assertThat(extract(new BackupPath("clerk", "uploads", "order"))).contains("newer order");
+        backUp("clerk");
+        assertThat(backups.prune("clerk", place, one, true, printed::add))
+                .singleElement()
+                .asString()
+                .startsWith("worker-");
+    }
+
+    @Test
+    void copy_followsLinksToCopies_andHasNoWritableFolderOfTheOriginal() throws Exception {
+        Path shared = Files.createDirectory(folder.resolve("shared"));
+        Membership linked =
+                new Membership(
+                        Membership.DEFAULT,
+                        List.of(),
+                        null,
+                        Map.of("database", node.store().get("other").id().substring(0, 12)));
+        define(
+                "app",
+                Map.of(),
+                new ShareConfig(shared, "shared", true),
+                NetConfig.named("shop").in(List.of(linked)));
+        backUp("app");
+        backups.restoreAll(
+                new RestoreRequest(
+                        List.of("app", "other"),
+                        List.of(),
+                        false,
+                        null,
+                        null,
+                        "-2",
+                        false,
+                        false,
+                        false),
+                place,
+                printed::add);
+
+        assertThat(spec("app-2").networks())
+                .containsExactly(
+                        new Membership(
+                                "bridge-2",
+                                List.of("app"),
+                                null,
+                                Map.of(
+                                        "database",
+                                        node.store().get("other-2").id().substring(0, 12))));
+        assertThat(node.volumes().users("shared-2")).containsExactly("app-2");
+        assertThat(spec("app-2").devices(ShareConfig.class))
+                .extracting(ShareConfig::folder)
+                .containsExactly(VolumePaths.folder(home, "shared-2"));
+        assertThat(printed).anyMatch(line -> line.contains("in place of the folder " + shared));
+    }
+
+    @Test
+    void vmThatWouldGetSomethingOfTheHost_needsConsent() throws Exception {
+        Path base = folder.resolve("base.raw");
+        Path overlay = folder.resolve("overlay.qcow2");
+        Images.createRaw(base, 1 << 20);
+        Images.createOverlay(overlay, base, ImageFormat.RAW);
+        define(
+                "backed",
+                Map.of(),
+                new DiskConfig(
+                        overlay.toString(), ImageFormat.QCOW2, true, "", false, true, false));
+        define("sharing", Map.of(), new ShareConfig(folder, "all", false));
+        define("booting", Map.of());
+        backUp("backed");
+        backUp("sharing");
+        Files.delete(folder.resolve("kernel"));
+        backUp("booting");
+        newHost();
+
+        for (String vm : List.of("backed", "sharing", "booting")) {
+            assertThatThrownBy(() -> backups.restore(vm, place, null, printed::add))
+                    .hasMessageContainingAll(folder.toString(), "--host-access");
+            assertThat(node.find(vm)).isNull();
+            backups.restoreAll(
+                    new RestoreRequest(
+                            List.of(vm), List.of(), false, null, null, null, false, false, true),
+                    place,
+                    printed::add);
+        }
     }
 
     @Test
@@ -255,7 +354,8 @@ class RestoreTest extends BackupsFixture {
         backUp("worker");
         newHost();
         RestoreRequest all =
-                new RestoreRequest(List.of(), List.of(), true, mistake, null, null, false, false);
+                new RestoreRequest(
+                        List.of(), List.of(), true, mistake, null, null, false, false, false);
         assertThat(backups.restoreAll(all, place, printed::add)).hasSize(3);
         assertThat(order("uploads")).hasContent("newer order");
     }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.queztl.api.backup.BackupInfo;
 import io.queztl.api.backup.BackupPlace;
 import io.queztl.api.backup.BackupSchedule;
+import io.queztl.api.backup.RestoreRequest;
 import io.queztl.api.backup.Retention;
 import io.queztl.api.backup.RetentionChange;
 import io.queztl.api.backup.ScheduleInfo;
@@ -15,7 +16,9 @@ import io.queztl.base.Secret;
 import io.queztl.base.files.DataFolder;
 import io.queztl.store.backup.ScheduleBook;
 import io.queztl.store.backup.StoredSchedule;
+import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmFile;
+import io.queztl.store.vm.VmMetadata;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -25,6 +28,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 class SchedulesTest extends BackupsFixture {
@@ -36,7 +40,13 @@ class SchedulesTest extends BackupsFixture {
             throws InterruptedException {
         RetentionChange last = new RetentionChange(keep, null, null, null);
         return backups.setSchedule(
-                new ScheduleRequest(null, vms, to, seconds, last, null), printed::add);
+                new ScheduleRequest(null, vms, to, seconds, last, null, false), printed::add);
+    }
+
+    private String replace(@Nullable String name, VmSelection vms, @Nullable RetentionChange keep)
+            throws InterruptedException {
+        return backups.setSchedule(
+                new ScheduleRequest(name, vms, place, HOUR, keep, null, true), printed::add);
     }
 
     private void passHours(int count) throws InterruptedException {
@@ -53,38 +63,129 @@ class SchedulesTest extends BackupsFixture {
     }
 
     @Test
-    void schedule_outlivesItsVm_andFollowsARename() throws Exception {
+    void schedule_followsItsVmThroughARename_andTakesNoOtherOfItsName() throws Exception {
         define("db", Map.of());
-        schedule(DB, place, HOUR, 2);
+        String name = schedule(DB, place, HOUR, 2);
+        passHours(1);
         node.store().rename(node.store().get("db"), "ledger");
+        assertThat(backups.list(place)).extracting(BackupInfo::vm).containsExactly("ledger");
+        assertThat(only().selection()).isEqualTo(VmSelection.of("ledger"));
+        replace(
+                name,
+                DB,
+                new RetentionChange(2, null, null, null)); // a form from before the rename
+        assertThat(only().succeeded()).isEqualTo(now);
+
+        String id = define("db", Map.of()).id();
         passHours(3);
         assertThat(backups.list(place))
                 .extracting(BackupInfo::vm)
                 .containsExactly("ledger", "ledger");
-
         node.remove("ledger", false);
-        assertThat(only().problem()).startsWith("no VM matches db");
-        String id = define("db", Map.of()).id();
+        node.store().rename(node.store().get("db"), "ledger");
+        passHours(1);
+        assertThat(only().problem()).startsWith("VM 'ledger' has been deleted");
+        assertThat(backups.list(place)).noneMatch(each -> id.equals(each.id()));
+
+        assertThat(replace(null, VmSelection.of("ledger"), null)).isEqualTo(name);
         passHours(1);
         assertThat(only().problem()).isNull();
         assertThat(backups.list(place)).hasSize(3).anyMatch(each -> id.equals(each.id()));
 
-        node.remove("db", false);
-        assertThat(backups.removeSchedules(DB, null, printed::add)).hasSize(1);
+        node.remove("ledger", false);
+        assertThat(backups.removeSchedules(VmSelection.of("ledger"), null, printed::add))
+                .hasSize(1);
         assertThat(backups.needed()).isFalse();
     }
 
     @Test
-    void scheduleOfARenamedVm_staysWhenAnotherVmGetsItsFirstName() throws Exception {
+    void scheduleOfADeletedVm_passesToItsRestoredVm_butToNoCopy() throws Exception {
         define("db", Map.of());
         schedule(DB, place, HOUR, 2);
-        node.store().rename(node.store().get("db"), "ledger");
-        schedule(VmSelection.of("ledger"), place, HOUR, 2);
+        passHours(1);
+        backups.restore("db", place, "copy", printed::add);
+        node.remove("db", false);
+        backups.restore("db", place, null, printed::add);
+        assertThat(only().id()).isEqualTo(node.get("db").id());
+    }
+
+    @Test
+    void newSchedule_replacesNone_andDeletesOnlyItsOwnBackups() throws Exception {
         define("db", Map.of());
-        schedule(DB, place, HOUR, 2);
-        assertThat(backups.schedules(true))
-                .extracting(ScheduleInfo::vm)
-                .containsExactly("db", "ledger");
+        define("web", Map.of());
+        backUp("db");
+        String first = schedule(DB, place, HOUR, 24);
+        assertThat(schedule(DB, place, HOUR, 24)).as("the same again").isEqualTo(first);
+        passHours(3);
+        String second = schedule(DB, place, 700 * HOUR, 1);
+        now = now.plusSeconds(1);
+        backups.runDue();
+        assertThat(printed).anyMatch(line -> line.contains("added beside '" + first));
+        assertThatThrownBy(() -> replace(null, DB, null)).hasMessageContaining("--name");
+        ScheduleRequest usurper =
+                new ScheduleRequest(first, VmSelection.of("web"), place, HOUR, null, null, false);
+        assertThatThrownBy(() -> backups.setSchedule(usurper, _ -> {}))
+                .hasMessageContaining("--replace");
+        passHours(3);
+        assertThat(backups.list(place)).hasSize(1 + 6 + 1);
+
+        backups.removeSchedule(first, printed::add);
+        backups.removeSchedule(second, printed::add);
+        assertThat(schedule(DB, place, HOUR, 1)).as("a name that is used again").isEqualTo(first);
+        passHours(2);
+        assertThat(backups.list(place)).hasSize(1 + 6 + 1 + 1);
+    }
+
+    @Test
+    void scheduleOfThePreviousRelease_keepsItsVmsAndItsBackups_andThenTakesNoOtherVm()
+            throws Exception {
+        String renamed = define("ledger", Map.of()).id();
+        define("db", Map.of());
+        backups.init(place);
+        ScheduleBook.Plan plan =
+                new ScheduleBook.Plan(
+                        DB,
+                        Map.of("db", renamed),
+                        place,
+                        HOUR,
+                        new Retention(1, 0, 0, 0),
+                        0,
+                        false);
+        ScheduleBook.EMPTY
+                .with("old", new ScheduleBook.Entry(1, "change", plan, null, null))
+                .write(home);
+        passHours(1);
+        node.store().rename(node.store().get("db"), "orders");
+        define("db", Map.of());
+        passHours(1);
+        assertThat(backups.list(place))
+                .extracting(BackupInfo::vm)
+                .containsExactly("ledger", "orders");
+    }
+
+    @Test
+    void templateOfAGroup_isNotAmongAllVms() throws Exception {
+        StoredVm template = define("web-template", Map.of());
+        node.store()
+                .change(
+                        template,
+                        old ->
+                                new VmMetadata(
+                                        old.created(),
+                                        old.folder(),
+                                        old.restart(),
+                                        false,
+                                        Map.of("io.queztl.group-vm", template.id())));
+        define("db", Map.of());
+        schedule(ALL, place, HOUR, 1);
+        assertThat(only().vm()).isEqualTo("db");
+        backUp("db");
+        backUp("web-template");
+        newHost();
+        RestoreRequest all =
+                new RestoreRequest(
+                        List.of(), List.of(), true, null, null, null, false, false, false);
+        assertThat(backups.restoreAll(all, place, printed::add)).containsExactly("db");
     }
 
     @Test
@@ -120,12 +221,12 @@ class SchedulesTest extends BackupsFixture {
     void partOfARetentionThatIsOmitted_staysAsItIs() throws Exception {
         define("db", Map.of());
         RetentionChange both = new RetentionChange(24, 30, null, null);
-        backups.setSchedule(new ScheduleRequest(null, DB, place, HOUR, both, null), _ -> {});
-        schedule(DB, place, 2 * HOUR, 12);
+        replace(null, DB, both);
+        replace(null, DB, new RetentionChange(12, null, null, null));
         assertThat(only().keep()).isEqualTo(new Retention(12, 30, 0, 0));
         assertThat(printed).anyMatch(line -> line.contains("last 12, daily 30"));
         RetentionChange noDays = new RetentionChange(null, 0, null, null);
-        backups.setSchedule(new ScheduleRequest(null, DB, place, HOUR, noDays, null), _ -> {});
+        replace(null, DB, noDays);
         assertThat(only().keep()).isEqualTo(new Retention(12, 0, 0, 0));
     }
 
@@ -140,7 +241,8 @@ class SchedulesTest extends BackupsFixture {
                         HOUR,
                         1);
         BackupPlace listed = new BackupPlace(only().place(), Map.of());
-        backups.setSchedule(new ScheduleRequest(name, DB, listed, 2 * HOUR, null, null), _ -> {});
+        backups.setSchedule(
+                new ScheduleRequest(name, DB, listed, 2 * HOUR, null, null, true), _ -> {});
         assertThat(only().everySeconds()).isEqualTo(2 * HOUR);
         assertThat(ScheduleBook.read(node.home()).plans().values())
                 .singleElement()
@@ -212,9 +314,19 @@ class SchedulesTest extends BackupsFixture {
     }
 
     @Test
+    void newSchedule_verifiesEveryWeek() throws Exception {
+        define("db", Map.of());
+        schedule(DB, place, 100 * HOUR, 1);
+        passHours(2);
+        assertThat(only().verified()).isEqualTo(now);
+        assertThat(only().verifyEverySeconds()).isEqualTo(7 * 24 * HOUR);
+    }
+
+    @Test
     void scheduledVerification_reportsDamage() throws Exception {
         define("db", Map.of());
-        backups.setSchedule(new ScheduleRequest(null, DB, place, 100 * HOUR, null, HOUR), _ -> {});
+        backups.setSchedule(
+                new ScheduleRequest(null, DB, place, 100 * HOUR, null, HOUR, false), _ -> {});
         passHours(2);
         assertThat(only().verified()).isEqualTo(now);
         damage("kernel");
@@ -236,16 +348,6 @@ class SchedulesTest extends BackupsFixture {
         assertThat(only().keep()).isEqualTo(keep);
         assertThat(only().succeeded()).isEqualTo(last);
         assertThatThrownBy(() -> backUp("db")).hasMessageContaining("used before");
-    }
-
-    @Test
-    void copiesOfTheBook_mergeInAnyOrder_andARemovalStays() {
-        ScheduleBook.Plan plan = new ScheduleBook.Plan(DB, Map.of(), place, HOUR, null, 0);
-        ScheduleBook set = ScheduleBook.EMPTY.with("a", plan, now.plusSeconds(HOUR));
-        ScheduleBook removed = set.with("a", null, now);
-        ScheduleBook other = set.with("b", plan, now);
-        assertThat(removed.merge(other)).isEqualTo(other.merge(removed));
-        assertThat(other.merge(removed).merge(set).plans()).containsOnlyKeys("b");
     }
 
     @Test

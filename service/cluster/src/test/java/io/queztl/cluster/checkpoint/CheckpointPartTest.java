@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.queztl.api.CheckpointInfo;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmDetails;
+import io.queztl.api.control.Mirroring.Position;
 import io.queztl.api.spec.CloudInit;
 import io.queztl.api.spec.FirstBoot;
 import io.queztl.api.spec.Guest;
@@ -18,12 +19,14 @@ import io.queztl.base.CommandException;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.FileTrees;
 import io.queztl.cluster.checkpoint.CheckpointRecovery.Fenced;
+import io.queztl.cluster.state.CheckpointChange;
 import io.queztl.cluster.state.FailoverChange;
 import io.queztl.cluster.state.MigrationChange;
 import io.queztl.cluster.state.SettingChange;
 import io.queztl.cluster.state.TestRecords;
 import io.queztl.cluster.state.VmChange;
 import io.queztl.guests.oci.RootDisk;
+import io.queztl.images.disk.DiskChange;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.DiskUnits;
 import io.queztl.images.disk.ImageFormat;
@@ -32,7 +35,10 @@ import io.queztl.images.disk.Images;
 import io.queztl.images.disk.UnlockedImage;
 import io.queztl.limits.SecondCase;
 import io.queztl.store.checkpoint.Checkpoint;
+import io.queztl.store.checkpoint.CheckpointCopy;
 import io.queztl.store.checkpoint.Lineage;
+import io.queztl.store.journal.Journal;
+import io.queztl.store.journal.JournalFormat;
 import io.queztl.store.vm.AsideRestore;
 import io.queztl.store.vm.AsideStore;
 import io.queztl.store.vm.Place;
@@ -42,6 +48,8 @@ import io.queztl.store.volume.VolumeStore;
 import io.queztl.testkit.random.Seeds;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
+import java.io.ByteArrayInputStream;
+import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.lang.foreign.MemorySegment;
@@ -282,6 +290,14 @@ class CheckpointPartTest extends HoldersFixture {
     }
 
     @Test
+    void drainedNode_becomesAHolder_whileNoOtherIsLeft() throws Exception {
+        store.commit(new MigrationChange.SetDrained("b", true));
+        awaitProtection(a, "c");
+        daemon("c").stop();
+        runUntil("the drained holder", () -> info(a).nodes().contains("b"));
+    }
+
+    @Test
     @SecondCase
     void holderWithAFullDisk_isReported_keepsItsCheckpoint_andCatchesUp() throws Exception {
         Path data = Files.createDirectories(DataFolder.of(daemon("c").home));
@@ -410,6 +426,77 @@ class CheckpointPartTest extends HoldersFixture {
         assertThat(b.local.volumes().find("db")).isNull();
     }
 
+    /** Gives a holder what a runner would: a checkpoint of a stream, and some changes after it. */
+    private void giveJournal(Daemon holder, int changes) throws IOException {
+        Position start = new Position(new UUID(0, 0).toString(), 7);
+        holder.stop();
+        try (CheckpointCopy copy = CheckpointCopy.open(holder.copy(ID))) {
+            Checkpoint old = requireNonNull(copy.checkpoint());
+            Checkpoint next =
+                    new Checkpoint(
+                            old.name(),
+                            old.epoch(),
+                            old.sequence() + 1,
+                            old.taken(),
+                            old.metadata(),
+                            old.spec(),
+                            old.needsImage(),
+                            old.contents(),
+                            old.parts(),
+                            old.lineage(),
+                            new Checkpoint.Mark(start, Map.of("VOLUME:db", 4)));
+            copy.begin(next, old.sequence(), epoch()).commit(() -> {}, () -> {});
+            try (Journal.Writer writer = copy.append(start, epoch())) {
+                for (int i = 0; i < changes; i++) {
+                    // The second is to a disk that is no part.
+                    DiskChange change =
+                            new DiskChange(
+                                    i == 1 ? 5 : 4,
+                                    DiskChange.Kind.WRITE,
+                                    i,
+                                    1,
+                                    new byte[] {(byte) (1 + i)});
+                    DataInputStream in =
+                            new DataInputStream(
+                                    new ByteArrayInputStream(JournalFormat.encode(8 + i, change)));
+                    writer.append(in.read(), in);
+                }
+                assertThat(writer.sync()).isEqualTo(7 + changes);
+            }
+        }
+        holder.start();
+    }
+
+    @Test
+    void failover_needsTheWholeQuorumOrAnOrder_andReplaysTheFurthestJournal() throws Exception {
+        awaitProtection(a, "b", "c");
+        a.stop();
+        awaitNoFeeds();
+        Daemon b = daemon("b");
+        Daemon c = daemon("c");
+        giveJournal(b, 3);
+        giveJournal(c, 1);
+        store.commit(
+                new CheckpointChange.SetQuorum(
+                        ID, "a", epoch(), 0, "runner", List.of("b", "c"), false));
+
+        b.stop();
+        assertThatThrownBy(() -> assign(c))
+                .hasMessageContainingAll("only on node 'b'", "accepts the loss");
+        store.commit(new FailoverChange.OrderFailover(ID, epoch(), false));
+        assertThat(c.recovery().fence(ID, epoch()).loss(Instant.now()))
+                .contains("may be lost", "node 'b'");
+
+        b.start();
+        Fenced fenced = c.recovery().fence(ID, epoch());
+        assertThat(fenced.loss(Instant.now())).isNull();
+        assertThat(fenced.newest()).containsExactly("b");
+        assertThat(fenced.older()).isEmpty();
+        restore(c, fenced);
+        byte[] volume = Files.readAllBytes(VolumePaths.disk(c.home, "db"));
+        assertThat(volume).startsWith(1, Files.readAllBytes(VolumePaths.disk(a.home, "db"))[1], 3);
+    }
+
     /** Copies the files that a run of the VM on node "a" changes, from there or back. */
     private void backUp(boolean back) throws Exception {
         a.stop();
@@ -536,6 +623,7 @@ class CheckpointPartTest extends HoldersFixture {
                             false,
                             good.contents(),
                             List.of(new Checkpoint.Part(target, 0, "")),
+                            null,
                             null);
             assertThatThrownBy(() -> b.receive(ID, "a", epoch(), bad, null))
                     .hasMessageContaining("invalid name or format");

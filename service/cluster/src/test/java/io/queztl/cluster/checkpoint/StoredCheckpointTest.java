@@ -42,7 +42,10 @@ class StoredCheckpointTest extends HoldersFixture {
 
         b.recovery()
                 .restore(
-                        ID, new Fenced(List.of("b"), List.of(), Instant.EPOCH, true, null), "b", 1);
+                        ID,
+                        new Fenced(List.of("b"), List.of(), Instant.EPOCH, true, null, false, null),
+                        "b",
+                        1);
 
         StoredVm vm = b.local.store().get("shop");
         assertThat(StoredDefinition.read(vm, b.home).placement().failsOver()).isTrue();

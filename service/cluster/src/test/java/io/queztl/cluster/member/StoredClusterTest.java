@@ -72,6 +72,14 @@ class StoredClusterTest extends NodesFixture {
                 .containsExactlyInAnyOrder("early false", "late true");
     }
 
+    @Test
+    void folderOfVersion5_hasItsScheduleAndItsPlace() throws Exception {
+        Settings settings = open(node(), "cluster-5", 5).settings();
+
+        assertThat(settings.schedules()).containsOnlyKeys("nightly");
+        assertThat(settings.places()).hasSize(1);
+    }
+
     /**
      * Starts a node on a stored folder, checks what all versions have, and returns the state.
      *

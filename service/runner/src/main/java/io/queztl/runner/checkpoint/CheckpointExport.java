@@ -2,6 +2,7 @@ package io.queztl.runner.checkpoint;
 
 import io.queztl.api.control.ControlConnection;
 import io.queztl.api.control.ControlException;
+import io.queztl.api.control.Mirroring.Position;
 import io.queztl.api.control.Operation;
 import io.queztl.base.json.RecordJson;
 import io.queztl.images.disk.CopyBeforeWrite;
@@ -11,6 +12,7 @@ import io.queztl.images.disk.MigratableImage;
 import io.queztl.linux.Log;
 import io.queztl.linux.Reasons;
 import io.queztl.runner.agent.GuestAgent;
+import io.queztl.runner.journal.DiskJournal;
 import io.queztl.store.checkpoint.UnitStream;
 import io.queztl.vmm.builder.MigrationAccess;
 import io.queztl.vmm.builder.VirtualMachine;
@@ -43,14 +45,21 @@ public final class CheckpointExport {
     private static final Duration LONGEST_PAUSE = Duration.ofSeconds(60);
 
     private final MigrationAccess machine;
+
+    /** A place in the stream that has these disks. */
+    private final @Nullable Position stream;
+
     private final @Nullable GuestAgent agent;
     private final List<DiskConfig> configs;
     private final List<CopyBeforeWrite> written;
     private final Path folder;
+    private final DiskJournal journal;
+    private final List<Integer> numbers;
     private final List<String> files = new ArrayList<>();
     private List<FrozenImage> views = List.of();
     private @Nullable String variablesFile;
     private byte[] variables = new byte[0];
+    private @Nullable Position position;
 
     /**
      * @param configs the machine's disks, with absolute locations
@@ -60,7 +69,14 @@ public final class CheckpointExport {
             VirtualMachine machine,
             @Nullable GuestAgent agent,
             List<DiskConfig> configs,
-            Path folder) {
+            Path folder,
+            DiskJournal journal) {
+        this.journal = journal;
+        numbers =
+                IntStream.range(0, configs.size())
+                        .mapToObj(machine.migration()::diskNumber)
+                        .toList();
+        stream = journal.position();
         this.machine = machine.migration();
         this.agent = machine.paused() ? null : agent;
         this.configs = configs;
@@ -130,9 +146,17 @@ public final class CheckpointExport {
     private void freeze(GuestFreeze guest, boolean paused, ControlConnection connection)
             throws ControlException, IOException, InterruptedException {
         try {
-            FrozenImage.freeze(views, () -> variables = machine.variables());
+            FrozenImage.freeze(
+                    views,
+                    () -> {
+                        variables = machine.variables();
+                        position = journal.position();
+                    });
         } catch (IOException e) {
             throw refusal(e);
+        }
+        if (position != null && (stream == null || !stream.stream().equals(position.stream()))) {
+            position = null; // a disk has been attached meanwhile
         }
         List<Operation.FrozenFile> answer = new ArrayList<>();
         for (FrozenImage view : views) {
@@ -141,14 +165,17 @@ public final class CheckpointExport {
                             files.get(answer.size()),
                             view.size(),
                             view.stamp(),
-                            view.incremental()));
+                            view.incremental(),
+                            numbers.get(indexOf(files.get(answer.size())))));
         }
         if (variablesFile != null) {
             String stamp = UUID.nameUUIDFromBytes(variables).toString();
-            answer.add(new Operation.FrozenFile(variablesFile, variables.length, stamp, false));
+            answer.add(
+                    new Operation.FrozenFile(variablesFile, variables.length, stamp, false, null));
         }
         connection.answer(
-                RecordJson.PLAIN.write(new Operation.Frozen(answer, guest.isFrozen(), paused)));
+                RecordJson.PLAIN.write(
+                        new Operation.Frozen(answer, guest.isFrozen(), paused, position)));
     }
 
     /** The exchange has a thread of its own, so that a silent client cannot prolong the pause. */

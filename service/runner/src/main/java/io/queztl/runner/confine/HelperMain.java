@@ -5,10 +5,14 @@ import io.queztl.api.control.RelayedRequest;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.ProcessLog;
+import io.queztl.linux.DescriptorSocket;
 import io.queztl.linux.Log;
+import io.queztl.runner.control.Descriptions;
 import io.queztl.runner.cpu.TranslationWriter;
 import io.queztl.runner.gpu.GpuServices;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
 
@@ -35,7 +39,14 @@ public final class HelperMain {
         ProcessLog.ofService(null);
         String job = arguments[arguments.length - 1];
         Log.debugf(HelperMain.class, "job %s for process %s", job, arguments[0]);
-        switch (job) {
+        String[] words = job.split(" ", 2);
+        switch (words[0]) {
+            case "describe" -> {
+                long runner = Long.parseLong(arguments[0]);
+                String answer =
+                        Descriptions.writeProposal(home, runner, Path.of(words[1]), System.in);
+                DescriptorSocket.of(1).send(answer.getBytes(StandardCharsets.UTF_8));
+            }
             case "grant" ->
                     RelayedRequest.grant(
                             RuntimeFolder.of(home),

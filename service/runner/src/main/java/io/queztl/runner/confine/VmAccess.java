@@ -94,17 +94,14 @@ public final class VmAccess {
             Privileges.leaveUnconfined(NodeProcess.UNCONFINED);
             return;
         }
-        boolean writesShares = !filledVolumes.isEmpty();
         for (DeviceConfig device : built.config().devices()) {
             if (device instanceof GpuConfig gpu && gpu.backend() == GpuConfig.Backend.HOST) {
                 Privileges.leaveUnconfined("the VM uses the host's OpenCL driver");
                 return;
             }
-            writesShares |= device instanceof ShareConfig share && isWritten(share);
         }
         Privileges.confine(
-                rules -> new VmAccess(rules, context, built).addAll(name, filledVolumes),
-                writesShares);
+                rules -> new VmAccess(rules, context, built).addAll(name, filledVolumes));
     }
 
     /** A guest fills an empty volume even if that is read-only afterwards. */

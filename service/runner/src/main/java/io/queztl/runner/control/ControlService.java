@@ -180,7 +180,7 @@ public final class ControlService implements ControlServer.Handler {
                     throw new ControlException(
                             "VM '%s' cannot be migrated: only persistent VMs in the background can."
                                     .formatted(vm.name()));
-            case Operation.Checkpoint _ ->
+            case Operation.Checkpoint _, Operation.Mirror _ ->
                     throw new ControlException(
                             "VM '%s' has no checkpoints: only persistent VMs in the background do."
                                     .formatted(vm.name()));

@@ -74,10 +74,7 @@ public final class DeviceControl {
             return switch (request) {
                 case Operation.DiskAttach disk -> attach(disk.disk(), disk.disk(), disk.mount());
                 case Operation.InterfaceAttach card ->
-                        attach(
-                                NetConfig.parseAny(
-                                        card.net(),
-                                        RuntimeFolder.of(home).path().resolve("switches")));
+                        attach(Descriptions.card(card, RuntimeFolder.of(home).path()));
                 case Operation.DeviceSlot query -> slot(query.device());
                 case Operation.DeviceDetach detach -> detach(detach.device());
             };
@@ -193,10 +190,15 @@ public final class DeviceControl {
             VmConfig next = ofMachine.apply(config);
             VmSpec before;
             VmSpec after;
+            boolean removes;
             synchronized (vm) {
                 before = stored();
                 after = ofDescription.apply(before);
-                lock.writeDescription(VmSpecJson.write(after, home));
+                // The description cannot get a device back, so it loses one only afterwards.
+                removes = after.devices().size() < before.devices().size();
+                if (!removes) {
+                    Descriptions.write(lock, after, home);
+                }
             }
             AtomicBoolean done = new AtomicBoolean();
             try {
@@ -204,7 +206,10 @@ public final class DeviceControl {
             } finally {
                 if (done.get()) {
                     snapshots.changed(next, after.mounts());
-                } else {
+                    if (removes) {
+                        vm.persist(ofDescription);
+                    }
+                } else if (!removes) {
                     vm.persist(spec ->
                             spec.toBuilder()
                                     .devices(before.devices())

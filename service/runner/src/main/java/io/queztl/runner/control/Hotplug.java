@@ -87,7 +87,7 @@ final class Hotplug {
         List<VirtioBalloon> balloons = machine.devices(VirtioBalloon.class);
         if (bytes > maximum || balloons.isEmpty()) {
             throw new ControlException(
-                    "cannot %s the VM's %s of memory; start it with --max-memory %s."
+                    "cannot %s the VM's %s of memory while it runs; stop it first, and for later changes set --max-memory to %s."
                             .formatted(
                                     bytes > now ? "increase" : "reduce",
                                     MemorySize.format(now),
@@ -118,7 +118,7 @@ final class Hotplug {
             throw new ControlException(
                     count < 1
                             ? "a guest needs at least one CPU; use 'queztl pause' to suspend it."
-                            : "cannot exceed the VM's maximum of %d vCPU%s; start it with --max-cpus %d."
+                            : "cannot exceed the VM's maximum of %d vCPU%s while it runs; stop it first, and for later changes set --max-cpus to %d."
                                     .formatted(
                                             config.cpus(), config.cpus() == 1 ? "" : "s", count));
         }

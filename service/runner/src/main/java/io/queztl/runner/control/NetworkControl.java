@@ -38,13 +38,7 @@ final class NetworkControl {
         // The VM joins under its name, which must not change meanwhile.
         synchronized (vm) {
             try {
-                Membership membership =
-                        new Membership(
-                                request.network(),
-                                request.aliases(),
-                                request.address(),
-                                request.links(),
-                                request.settings());
+                Membership membership = Descriptions.membership(request);
                 address = vm.machine().networks().connect(membership).self().address();
                 vm.persist(spec -> spec.withNetwork(membership));
                 if (membership.settings() != null || endpoints().hasAddresses()) {

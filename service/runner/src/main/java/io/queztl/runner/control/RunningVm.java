@@ -536,7 +536,19 @@ public final class RunningVm {
     synchronized void persist(UnaryOperator<VmSpec> change) {
         if (lock != null) {
             VmSpec stored = VmSpecJson.read(lock.vm().description(), home);
-            lock.describe(VmSpecJson.write(change.apply(stored), home));
+            VmSpec changed = change.apply(stored);
+            try {
+                if (!changed.equals(stored)) {
+                    Descriptions.write(lock, changed, home);
+                }
+            } catch (CommandException e) {
+                lock.vm()
+                        .warn(
+                                RunningVm.class,
+                                "cannot record a change",
+                                e,
+                                "its next start has the earlier settings; check the data folder's disk, and repeat the change");
+            }
         }
     }
 

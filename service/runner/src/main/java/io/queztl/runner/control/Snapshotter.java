@@ -304,6 +304,7 @@ public final class Snapshotter {
         Instant now = Instant.now().truncatedTo(ChronoUnit.SECONDS);
         return new SnapshotManifest(
                 vm,
+                vmFolder == null ? "" : String.valueOf(vmFolder.getFileName()),
                 now,
                 QueztlVersion.TEXT,
                 piped,

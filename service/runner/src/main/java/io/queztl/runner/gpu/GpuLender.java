@@ -35,7 +35,7 @@ public final class GpuLender {
                                     gpu.memoryBytes(),
                                     Runtime.getRuntime().availableProcessors())) {
                 Privileges.ofCommand(home);
-                Privileges.confine(_ -> {}, false);
+                Privileges.confine(_ -> {});
                 SessionPump.serve(service, borrower.in(), borrower.out());
             }
             return 0;

@@ -17,6 +17,7 @@ import io.queztl.runner.anchor.NetworkReceiver;
 import io.queztl.runner.control.ControlSocket;
 import io.queztl.runner.cpu.AcceleratorPolicy;
 import io.queztl.runner.gpu.GpuMigration;
+import io.queztl.runner.journal.DiskJournal;
 import io.queztl.runner.start.BuiltVm;
 import io.queztl.runner.start.StartContext;
 import io.queztl.runner.start.VmSource;
@@ -77,6 +78,7 @@ public final class IncomingMigration implements VmSource, AutoCloseable {
     private @Nullable ControlSocket socket;
     private @Nullable GuestAgent agent;
     private boolean claimed;
+    private boolean continuesJournal;
 
     /**
      * Starts to listen for the source.
@@ -145,6 +147,7 @@ public final class IncomingMigration implements VmSource, AutoCloseable {
                 accepted.extension(new VolumeCopy.Receiver(home, request.copiedVolumes()));
             }
             offer = accepted.accept();
+            continuesJournal = offer.extensions().contains(JournalHandOver.NAME);
             if (offer.postCopy()) {
                 accepted.postCopy(await(MigrationSockets.Role.PAGES));
             }
@@ -215,9 +218,14 @@ public final class IncomingMigration implements VmSource, AutoCloseable {
      *
      * @param control takes the VM's name at that moment
      */
-    public void run(VirtualMachine vm, ControlSocket control) throws IOException {
+    public void run(VirtualMachine vm, ControlSocket control, DiskJournal journal)
+            throws IOException {
         socket = control;
-        Objects.requireNonNull(receiver).run(vm, new Claim());
+        MigrationReceiver accepted = Objects.requireNonNull(receiver);
+        if (continuesJournal) {
+            accepted.extension(new JournalHandOver.Receiver(journal));
+        }
+        accepted.run(vm, new Claim());
     }
 
     /**

@@ -104,6 +104,7 @@ public final class MigrationControl implements ControlServer.Handler {
                     answer(connection, new Operation.Cancellation(cancel(cancel.migration())));
             case Operation.MigrationFinish finish -> answer(connection, finish(finish));
             case Operation.Checkpoint request -> checkpoint(request, connection);
+            case Operation.Mirror request -> answer(connection, vm.journal().perform(request));
             case Operation.Stop stop -> stop(operation, stop.force(), connection);
             case Operation.Kill kill -> stop(operation, kill.discard(), connection);
             case Operation.Shutdown _, Operation.HostShutdown _ ->
@@ -196,7 +197,8 @@ public final class MigrationControl implements ControlServer.Handler {
                                     vm.machine(),
                                     vm.built().agent(),
                                     vm.disks().configs(),
-                                    vm.lock().vm().folder()))
+                                    vm.lock().vm().folder(),
+                                    vm.journal()))
                     .serve(request, connection, () -> endChange(request));
         } finally {
             endChange(request);

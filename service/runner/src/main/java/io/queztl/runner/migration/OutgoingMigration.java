@@ -243,6 +243,9 @@ final class OutgoingMigration {
         if (vm.machine().gpu() instanceof ComputeService gpu) {
             configured.extension(new GpuMigration.Sender(gpu));
         }
+        if (vm.journal().isFollowed()) {
+            configured.extension(new JournalHandOver.Sender(vm.journal()));
+        }
         if (!request.copiedVolumes().isEmpty()) {
             configured.extension(new VolumeCopy.Sender(vm.home(), request.copiedVolumes()));
         }

@@ -18,6 +18,7 @@ import io.queztl.runner.console.InitChannel;
 import io.queztl.runner.control.ResourceControl;
 import io.queztl.runner.control.RunningVm;
 import io.queztl.runner.control.Snapshotter;
+import io.queztl.runner.journal.DiskJournal;
 import io.queztl.runner.start.BuiltVm;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.snapshot.SnapshotManifest;
@@ -50,7 +51,8 @@ public record SourceVm(
         Snapshotter snapshots,
         InitChannel init,
         boolean servesClients,
-        @Nullable Long parent) {
+        @Nullable Long parent,
+        DiskJournal journal) {
 
     VirtualMachine machine() {
         return built.vm();

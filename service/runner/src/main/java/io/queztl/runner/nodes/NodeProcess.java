@@ -90,7 +90,7 @@ public final class NodeProcess {
         if (setup.transport() == NodeLayout.Transport.UCX) {
             Privileges.leaveUnconfined(UNCONFINED);
         } else {
-            Privileges.confine(_ -> {}, false);
+            Privileges.confine(_ -> {});
         }
         return joined;
     }

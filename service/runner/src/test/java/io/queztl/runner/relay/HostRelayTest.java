@@ -214,7 +214,7 @@ class HostRelayTest {
         for (String row : rows) {
             text.append("   0: ")
                     .append(row.replace(" ", " 00000000:0000 "))
-                    .append(" 00000000:00000000\n");
+                    .append(" 00000000:00000000 00:00000000 00000000  1000\n");
         }
         Files.writeString(folder.resolve(name), text);
     }

@@ -21,9 +21,11 @@ public record BackupResults(Map<String, Result> scheduled, Map<String, Instant> 
     /**
      * What one schedule has done for one VM.
      *
-     * @param change the schedule's, at that time
+     * @param change the schedule's, at its last backup
+     * @param series identifies the schedule and its place across changes; null up to 0.5.0
      */
-    public record Result(String change, Progress backup, Progress verification) {}
+    public record Result(
+            String change, Progress backup, Progress verification, @Nullable String series) {}
 
     /**
      * The state of a repeated task.

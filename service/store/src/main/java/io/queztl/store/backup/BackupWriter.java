@@ -29,7 +29,7 @@ public final class BackupWriter implements Closeable {
 
     private final Repository repository;
     private final String subject;
-    private final @Nullable String schedule;
+    private final @Nullable Schedule schedule;
     private final Precedents earlier = new Precedents();
 
     // Apart, because the next backup reads only the indexes, and other VMs share only fixed files.
@@ -41,15 +41,25 @@ public final class BackupWriter implements Closeable {
     private final byte[] buffer = new byte[DiskUnits.UNIT];
     private boolean mayBeCommitted;
 
+    /** The name and {@linkplain ScheduleBook.Entry#id id} of a schedule. */
+    public record Schedule(String name, @Nullable String id) {
+        /** Returns whether it has taken a backup. */
+        public boolean owns(BackupInfo backup) {
+            return id == null
+                    ? backup.scheduleId() == null && name.equals(backup.schedule())
+                    : id.equals(backup.scheduleId());
+        }
+    }
+
     /**
      * Begins a backup.
      *
      * @param subject the start of its name
-     * @param schedule the name of the schedule that takes it, if any
+     * @param schedule that takes it, if any
      * @param full use nothing of earlier backups
      */
     public BackupWriter(
-            Repository repository, String subject, @Nullable String schedule, boolean full) {
+            Repository repository, String subject, @Nullable Schedule schedule, boolean full) {
         this.repository = repository;
         this.subject = subject;
         this.schedule = schedule;
@@ -183,7 +193,16 @@ public final class BackupWriter implements Closeable {
             time = time.plusMillis(1);
         }
         Manifest manifest =
-                new Manifest(id, time, state, vm, configuration, sizes, added, schedule);
+                new Manifest(
+                        id,
+                        time,
+                        state,
+                        vm,
+                        configuration,
+                        sizes,
+                        added,
+                        schedule == null ? null : schedule.name(),
+                        schedule == null ? null : schedule.id());
         String name = Repository.name(subject, time);
         byte[] encoded = manifest.encode();
         Repository.checkManifestSize(name, encoded.length);

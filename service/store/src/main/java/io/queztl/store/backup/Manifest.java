@@ -22,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param configuration networks, and what else the backup has of its cluster, as JSON text
  * @param packs the size of each pack that it uses
  * @param schedule the name of the schedule that has taken it, if any
+ * @param scheduleId see {@link BackupInfo}
  */
 public record Manifest(
         String id,
@@ -31,7 +32,8 @@ public record Manifest(
         String configuration,
         Map<String, Long> packs,
         long addedBytes,
-        @Nullable String schedule) {
+        @Nullable String schedule,
+        @Nullable String scheduleId) {
     /**
      * A VM.
      *
@@ -108,7 +110,8 @@ public record Manifest(
                 isProtected,
                 schedule,
                 vm == null ? List.of() : vm.volumes(),
-                vm == null ? Map.of() : vm.metadata().labels());
+                vm == null ? Map.of() : vm.metadata().labels(),
+                scheduleId);
     }
 
     private static String sum(String json) {

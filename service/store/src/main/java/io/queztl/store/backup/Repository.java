@@ -119,6 +119,11 @@ public final class Repository implements Closeable {
         return NAME.matcher(name).replaceFirst("$1");
     }
 
+    /** Returns the end of a backup's name, which sorts as its time does. */
+    public static String time(String name) {
+        return name.substring(subject(name).length());
+    }
+
     /** Returns whether a backup's name has a later time than this. */
     public static boolean isAfter(String name, Instant time) {
         return name.compareTo(name(subject(name), time)) > 0;

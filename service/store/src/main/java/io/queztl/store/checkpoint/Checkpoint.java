@@ -1,5 +1,6 @@
 package io.queztl.store.checkpoint;
 
+import io.queztl.api.control.Mirroring.Position;
 import io.queztl.images.disk.DiskUnits;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.MigratableImage;
@@ -12,6 +13,7 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,6 +27,7 @@ import org.jspecify.annotations.Nullable;
  * @param needsImage whether its boot needs the image of the image store
  * @param contents the unchanging files, by their paths in the folder
  * @param lineage null if it has passed through a Queztl that does not know lineages
+ * @param journal null unless the VM was running, with mirrored disks
  */
 public record Checkpoint(
         String name,
@@ -36,7 +39,14 @@ public record Checkpoint(
         boolean needsImage,
         Map<String, Content> contents,
         List<Part> parts,
-        @Nullable Lineage lineage) {
+        @Nullable Lineage lineage,
+        @Nullable Mark journal) {
+    /**
+     * Where a journal continues a checkpoint.
+     *
+     * @param disks the numbers that its changes have for the parts, by {@link Target#key}
+     */
+    public record Mark(Position position, Map<String, Integer> disks) {}
 
     /** What a part is restored as. */
     public enum Kind {
@@ -111,6 +121,11 @@ public record Checkpoint(
         return parts.stream().filter(part -> part.target().equals(target)).findAny().orElse(null);
     }
 
+    /** Returns its place in the stream of the VM's changes; null if it has none. */
+    public @Nullable Position position() {
+        return journal == null ? null : journal.position();
+    }
+
     /** Returns false if the VM has no local disk. */
     public boolean hasDiskData() {
         return parts.stream().anyMatch(part -> part.target().kind() != Kind.FILE);
@@ -128,13 +143,24 @@ public record Checkpoint(
                 needsImage,
                 contents,
                 parts,
-                lineage);
+                lineage,
+                journal);
     }
 
     /** Returns a copy with another lineage. */
     public Checkpoint withLineage(@Nullable Lineage other) {
         return new Checkpoint(
-                name, epoch, sequence, taken, metadata, spec, needsImage, contents, parts, other);
+                name,
+                epoch,
+                sequence,
+                taken,
+                metadata,
+                spec,
+                needsImage,
+                contents,
+                parts,
+                other,
+                journal);
     }
 
     /** Returns whether another checkpoint restores the same VM, whenever it was taken. */
@@ -145,6 +171,7 @@ public record Checkpoint(
                 && spec.equals(other.spec)
                 && needsImage == other.needsImage
                 && contents.equals(other.contents)
-                && parts.equals(other.parts);
+                && parts.equals(other.parts)
+                && Objects.equals(journal, other.journal);
     }
 }

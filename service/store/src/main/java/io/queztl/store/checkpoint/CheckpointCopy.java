@@ -1,6 +1,9 @@
 package io.queztl.store.checkpoint;
 
+import io.queztl.api.control.Mirroring.Position;
 import io.queztl.images.disk.DiskUnits;
+import io.queztl.store.journal.Journal;
+import io.queztl.store.journal.JournalFormat;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -15,12 +18,15 @@ import org.jspecify.annotations.Nullable;
 /**
  * The last checkpoint of one VM on one holder. Data and indexes are in the slots of one file. An
  * update writes only free slots, and then replaces the {@link CopyRoot}. So a crash or a full disk
- * at any step leaves one whole checkpoint, and there is nothing to replay.
+ * at any step leaves one whole checkpoint, and the {@link Journal} beside it has the changes since.
  *
  * <p>Thread-safe. A new update ends the one in progress, whose sender may be dead.
  */
 public final class CheckpointCopy implements AutoCloseable {
+    private static final long SEGMENT_BYTES = 32 << 20;
+
     private final CopyStorage storage;
+    private final Journal journal;
 
     // guarded by this
     private boolean loaded;
@@ -50,13 +56,20 @@ public final class CheckpointCopy implements AutoCloseable {
      */
     public record Hashes(int number, String entries) {}
 
-    CheckpointCopy(CopyStorage storage) {
+    CheckpointCopy(CopyStorage storage) throws IOException {
         this.storage = storage;
+        journal = new Journal(storage.segments(), SEGMENT_BYTES);
     }
 
     /** Opens the copy in a folder, which is created if it is missing. */
     public static CheckpointCopy open(Path folder) throws IOException {
-        return new CheckpointCopy(new FolderStorage(folder));
+        FolderStorage storage = new FolderStorage(folder);
+        try {
+            return new CheckpointCopy(storage);
+        } catch (IOException e) {
+            storage.close();
+            throw e;
+        }
     }
 
     private void load() throws IOException {
@@ -87,9 +100,17 @@ public final class CheckpointCopy implements AutoCloseable {
             release(free);
             storage.release(used.length(), Integer.MAX_VALUE);
         } catch (DamagedException e) {
-            damage = e.getMessage();
+            damaged(e);
         }
+        journal.fence(epoch);
+        journal.base(root == null || damage != null ? null : root.checkpoint().position());
         loaded = true;
+    }
+
+    private DamagedException damaged(DamagedException e) {
+        damage = e.getMessage();
+        journal.base(null);
+        return e;
     }
 
     private void release(BitSet slots) throws IOException {
@@ -103,10 +124,7 @@ public final class CheckpointCopy implements AutoCloseable {
     private void read(int slot, byte[] hash, byte[] target) throws IOException {
         storage.read(slot, target);
         if (!Arrays.equals(UnitIndex.hash(target), hash)) {
-            DamagedException e =
-                    new DamagedException("slot %d has a wrong checksum".formatted(slot));
-            damage = e.getMessage();
-            throw e;
+            throw damaged(new DamagedException("slot %d has a wrong checksum".formatted(slot)));
         }
     }
 
@@ -152,6 +170,7 @@ public final class CheckpointCopy implements AutoCloseable {
 
     private void setEpoch(long lowest) throws IOException {
         abort(update);
+        journal.fence(lowest);
         loaded = false; // in case it fails
         storage.epoch(lowest);
         epoch = lowest;
@@ -200,6 +219,34 @@ public final class CheckpointCopy implements AutoCloseable {
         return update;
     }
 
+    /**
+     * Begins to store the changes after a position. An update of a lower epoch ends, since its
+     * checkpoint would replace them.
+     */
+    public synchronized Journal.Writer append(Position after, long senderEpoch) throws IOException {
+        fence(senderEpoch);
+        return journal.open(after, senderEpoch);
+    }
+
+    /** See {@link Journal#reach}. */
+    public synchronized @Nullable Position reach() throws IOException {
+        load();
+        return journal.reach();
+    }
+
+    /** Reads the changes that continue a checkpoint, unless that has been replaced. */
+    public void replay(Checkpoint stored, Journal.Sink sink) throws IOException {
+        try {
+            if (stored.position() instanceof Position from) {
+                journal.replay(from, sink);
+            }
+        } catch (JournalFormat.InvalidException e) {
+            synchronized (this) {
+                throw damaged(new DamagedException(String.valueOf(e.getMessage())));
+            }
+        }
+    }
+
     /** Refuses an update that has ended; the caller holds the lock. */
     void requireCurrent(CopyUpdate asking) throws IOException {
         if (update != asking) {
@@ -225,6 +272,7 @@ public final class CheckpointCopy implements AutoCloseable {
         root = next;
         damage = null;
         loaded = true;
+        journal.truncate(next.checkpoint().position());
         release(freed);
     }
 
@@ -280,6 +328,7 @@ public final class CheckpointCopy implements AutoCloseable {
     public synchronized void close() throws IOException {
         if (!closed) {
             abort(update);
+            journal.fence(Long.MAX_VALUE);
             closed = true;
             storage.close();
         }

@@ -19,9 +19,13 @@ import org.jspecify.annotations.Nullable;
  *
  * @param taken each of the nodes has all that the guest had written by then; null if none has
  * @param problem why a checkpoint cannot be taken or sent
+ * @param synchronous see {@link CheckpointInfo#synchronous}
  */
 public record CheckpointStatus(
-        @Nullable Instant taken, List<String> nodes, @Nullable String problem) {
+        @Nullable Instant taken,
+        List<String> nodes,
+        @Nullable String problem,
+        boolean synchronous) {
     private static final String FILE = ".checkpoint.json";
 
     /** Returns the status of a VM; null if it has none. */
@@ -57,6 +61,7 @@ public record CheckpointStatus(
                 Objects.toString(taken, null),
                 taken == null ? null : Math.max(0, Duration.between(taken, now).toSeconds()),
                 nodes,
-                problem);
+                problem,
+                synchronous);
     }
 }

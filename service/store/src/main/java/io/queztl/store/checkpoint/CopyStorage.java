@@ -1,5 +1,6 @@
 package io.queztl.store.checkpoint;
 
+import io.queztl.store.journal.Segments;
 import java.io.Closeable;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
@@ -25,6 +26,9 @@ interface CopyStorage extends Closeable {
     void write(int slot, byte[] source) throws IOException;
 
     void sync() throws IOException;
+
+    /** Returns the files of the journal. */
+    Segments segments();
 
     /** Gives back the space of the slots from {@code from} up to {@code to}, if possible. */
     void release(int from, int to) throws IOException;

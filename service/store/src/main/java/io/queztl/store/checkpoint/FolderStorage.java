@@ -5,6 +5,8 @@ import io.queztl.images.disk.DiskUnits;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.HostFile;
 import io.queztl.linux.LinuxException;
+import io.queztl.store.journal.SegmentFiles;
+import io.queztl.store.journal.Segments;
 import java.io.IOException;
 import java.io.InputStream;
 import java.lang.foreign.Arena;
@@ -149,6 +151,11 @@ final class FolderStorage implements CopyStorage {
         } catch (LinuxException e) {
             throw failure("free space in", e);
         }
+    }
+
+    @Override
+    public Segments segments() {
+        return new SegmentFiles(folder, RESERVE_BYTES);
     }
 
     @Override

@@ -34,14 +34,18 @@ public final class PartFile {
         if (target.kind() != Checkpoint.Kind.FILE) {
             Images.record(file, target.format());
         }
-        try (DiskImage image =
-                Images.open(
-                        file, target.format(), new ImageOptions(false, target.backing() != null))) {
+        try (DiskImage image = open(target, file)) {
             if (image.size() != units.size()) {
                 image.resize(units.size());
             }
             return copy(units, image);
         }
+    }
+
+    /** Opens a file that {@link #write} has created, to change it. */
+    public static DiskImage open(Checkpoint.Target target, Path file) throws IOException {
+        return Images.open(
+                file, target.format(), new ImageOptions(false, target.backing() != null));
     }
 
     private static DataMap copy(DiskUnits from, DiskImage to) throws IOException {

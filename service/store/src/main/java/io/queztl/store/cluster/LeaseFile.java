@@ -23,8 +23,10 @@ public final class LeaseFile {
      * The content of the file.
      *
      * @param boot the id of the host's boot, since a runtime folder may outlive it
+     * @param mirrors whether the daemon tells runners their holders, so that flushes can wait for
+     *     those
      */
-    public record Content(String boot, Lease lease, long checksum) {}
+    public record Content(String boot, Lease lease, long checksum, boolean mirrors) {}
 
     LeaseFile(Path file, String boot) {
         this.file = file;
@@ -38,10 +40,19 @@ public final class LeaseFile {
 
     /** Returns the lease; null if there is none, or it is damaged or from an earlier boot. */
     public @Nullable Lease read() {
+        return content() instanceof Content content ? content.lease() : null;
+    }
+
+    /** Returns false if the lease is from a daemon of 0.5.0, which would leave flushes waiting. */
+    public boolean mirrors() {
+        return !(content() instanceof Content content) || content.mirrors();
+    }
+
+    private @Nullable Content content() {
         try {
             Content content = VmFile.read(file, Content.class);
             return content.boot().equals(boot) && content.checksum() == checksum(content.lease())
-                    ? content.lease()
+                    ? content
                     : null;
         } catch (IOException e) {
             return null;
@@ -50,7 +61,7 @@ public final class LeaseFile {
 
     /** Replaces the lease atomically. */
     public void write(Lease lease) throws IOException {
-        VmFile.writeUnsynced(file, new Content(boot, lease, checksum(lease)));
+        VmFile.writeUnsynced(file, new Content(boot, lease, checksum(lease), true));
     }
 
     private static long checksum(Lease lease) {

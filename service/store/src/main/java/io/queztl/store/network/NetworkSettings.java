@@ -11,6 +11,7 @@ import io.queztl.devices.net.IpAddress;
 import io.queztl.devices.net.Ipv6Subnet;
 import io.queztl.devices.net.PortNetwork;
 import io.queztl.devices.net.Subnet;
+import io.queztl.devices.net.user.UserNetworkOptions;
 import io.queztl.store.vm.VmFile;
 import java.nio.ByteBuffer;
 import java.security.SecureRandom;
@@ -176,6 +177,12 @@ public final class NetworkSettings {
             throw usage(
                     "invalid subnet '%s': the prefix must have %d to %d bits."
                             .formatted(requested, LEAST_BITS, MOST_BITS));
+        }
+        // A wider one is harmless: it assigns addresses from its start.
+        if (Subnet.parse(UserNetworkOptions.DEFAULT.subnet()).contains(subnet.base())) {
+            throw usage(
+                    "invalid subnet '%s': each VM has %s for itself; choose another subnet."
+                            .formatted(requested, UserNetworkOptions.DEFAULT.subnet()));
         }
         if (cluster && subnet.overlaps(PortNetwork.SUBNET)) {
             throw usage(

@@ -310,7 +310,7 @@ public final class NetworkStore {
         if (!vms.isEmpty()) {
             throw new CommandException(
                     ErrorCode.CONFLICT,
-                    "network '%s' is in use by %s; stop these VMs, or use 'queztl network disconnect'."
+                    "network '%s' is in use by %s; delete these VMs, or use 'queztl network disconnect'."
                             .formatted(network.name(), String.join(", ", vms)));
         }
     }

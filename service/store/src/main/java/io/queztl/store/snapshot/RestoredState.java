@@ -324,6 +324,14 @@ public final class RestoredState {
         }
     }
 
+    /**
+     * Returns the overlay that a disk had at the last {@link #pinOverlays}; null if it had none.
+     */
+    public @Nullable Path pinnedOverlay(DiskConfig disk) throws IOException {
+        int index = exists() ? pinned().indexOf(disk.location()) : -1;
+        return index < 0 ? null : folder.resolve(overlayName(index));
+    }
+
     /** Returns whether the VM has an overlay in place of a disk of its definition. */
     public boolean hasOverlay(DiskConfig disk) {
         try {

@@ -11,6 +11,7 @@ import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.Reasons;
+import io.queztl.store.vm.StoredVm;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.snapshot.SavedMachine;
@@ -34,6 +35,7 @@ import org.jspecify.annotations.Nullable;
  * The description of a snapshot, in {@code snapshot.json} ({@code docs/formats/snapshot.md}).
  *
  * @param vm the name that the VM had
+ * @param vmId the VM's id; empty for a transient VM, and null up to 0.5.0
  * @param queztl the version that took the snapshot; null if it is not recorded
  * @param piped whether the agent carries the streams of the guest's command
  * @param spec the VM, including the values that were chosen at random
@@ -44,6 +46,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record SnapshotManifest(
         String vm,
+        @Nullable String vmId,
         Instant taken,
         @Nullable String queztl,
         boolean piped,
@@ -71,6 +74,9 @@ public record SnapshotManifest(
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
         members.put("version", VERSION);
         members.put("vm", vm);
+        if (vmId != null) {
+            members.put("vmId", vmId);
+        }
         members.put("taken", taken.toString());
         if (queztl != null) {
             members.put("queztl", queztl);
@@ -193,6 +199,7 @@ public record SnapshotManifest(
             }
             return new SnapshotManifest(
                     vm,
+                    members.get("vmId") instanceof String id && id.matches("\\w{0,64}") ? id : null,
                     Instant.parse(taken),
                     queztl,
                     piped,
@@ -271,9 +278,27 @@ public record SnapshotManifest(
         SnapshotManifest old = read(folder, home);
         if (old.trusted != trusted) {
             new SnapshotManifest(
-                            old.vm, old.taken, old.queztl, old.piped, old.spec, old.image, trusted)
+                            old.vm,
+                            old.vmId,
+                            old.taken,
+                            old.queztl,
+                            old.piped,
+                            old.spec,
+                            old.image,
+                            trusted)
                     .write(folder, diskChecksums(folder), home);
         }
+    }
+
+    /**
+     * Returns whether the snapshot was taken of a VM. Without an id, that is the VM with its name,
+     * if it existed at the time.
+     */
+    public boolean isOf(StoredVm candidate) {
+        return vmId == null
+                ? vm.equals(candidate.name())
+                        && candidate.metadata().created().getEpochSecond() <= taken.getEpochSecond()
+                : vmId.equals(candidate.id());
     }
 
     /** Returns the manifest with the ports and the accelerator that a restored VM gets. */
@@ -288,7 +313,7 @@ public record SnapshotManifest(
         if (options.accelerator() != null) {
             changed = changed.restoredUnder(options.accelerator());
         }
-        return new SnapshotManifest(vm, taken, queztl, piped, changed, image, trusted);
+        return new SnapshotManifest(vm, vmId, taken, queztl, piped, changed, image, trusted);
     }
 
     /**

@@ -29,6 +29,7 @@ public final class FolderAccess {
                         ".part*",
                         ".frozen-*",
                         ".lock",
+                        ".stream.json",
                         "log",
                         "log.marks",
                         "output",
@@ -43,7 +44,7 @@ public final class FolderAccess {
                 .allow(NEW | SYMLINK, folder, ".verdict-*")
                 .allow(DELETE, folder, "files", "files.json", "restored/snapshot")
                 // The next start takes its rules from the description.
-                .allow(CHANGE | AccessRules.ON_REQUEST, folder, StoredVm.DESCRIPTION);
+                .allow(AccessRules.DESCRIBE | AccessRules.ON_REQUEST, folder, StoredVm.DESCRIPTION);
         Path store = Objects.requireNonNull(folder.getParent());
         rules.allow(LIST, store)
                 .allow(WRITE, store, "events")

@@ -379,20 +379,6 @@ public final class VmLock implements AutoCloseable {
         }
     }
 
-    /** Records a change that the running VM has made; a failure to write it is only logged. */
-    public void describe(String description) {
-        try {
-            DurableFiles.write(vm.description(), description + "\n");
-        } catch (IOException e) {
-            vm.warn(
-                    VmLock.class,
-                    "cannot record a change",
-                    e,
-                    "its next start has the earlier settings; check the data"
-                            + " folder's disk, and repeat the change");
-        }
-    }
-
     /**
      * Renames the running VM.
      *

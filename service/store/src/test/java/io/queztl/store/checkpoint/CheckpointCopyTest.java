@@ -28,6 +28,8 @@ class CheckpointCopyTest {
     private final ModelVm vm = new ModelVm();
     private CheckpointCopy copy = new CheckpointCopy(storage);
 
+    CheckpointCopyTest() throws IOException {}
+
     @Test
     void failureAtEachStep_leavesTheOldCheckpointOrTheNew() throws IOException {
         long epoch = 0;

@@ -78,6 +78,7 @@ class LineageTest {
                 false,
                 Map.of(),
                 List.of(),
-                lineage);
+                lineage,
+                null);
     }
 }

@@ -1,9 +1,12 @@
 package io.queztl.store.checkpoint;
 
 import io.queztl.images.disk.DiskUnits;
+import io.queztl.store.journal.Segments;
 import java.io.IOException;
+import java.io.InputStream;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
@@ -124,6 +127,30 @@ final class MemoryStorage implements CopyStorage {
     public void release(int from, int to) throws IOException {
         step();
         slots.keySet().removeIf(slot -> slot >= from && slot < to);
+    }
+
+    /** The journal has tests of its own, and stays empty here. */
+    @Override
+    public Segments segments() {
+        return new Segments() {
+            @Override
+            public List<Long> recover() {
+                return List.of();
+            }
+
+            @Override
+            public Output create(long number) {
+                throw new UnsupportedOperationException();
+            }
+
+            @Override
+            public InputStream read(long number) {
+                throw new UnsupportedOperationException();
+            }
+
+            @Override
+            public void delete(long number) {}
+        };
     }
 
     @Override

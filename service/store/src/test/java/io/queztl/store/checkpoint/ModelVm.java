@@ -122,6 +122,7 @@ final class ModelVm {
                 false,
                 Map.of(),
                 parts,
+                null,
                 null);
     }
 

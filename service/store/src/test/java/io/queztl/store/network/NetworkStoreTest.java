@@ -116,6 +116,10 @@ class NetworkStoreTest {
         assertThat(second.subnet()).isNotEqualTo(first.subnet());
         assertThatThrownBy(() -> store().create(request("c", "10.0.0.0/8", null)))
                 .hasMessageContaining("subnet 10.0.0.0/8 overlaps network 'a'");
+        for (String own : List.of("10.0.2.0/24", "10.0.2.0/23", "10.0.2.128/25")) {
+            assertThatThrownBy(() -> store().create(request("c", own, null)))
+                    .hasMessageContaining("each VM has 10.0.2.0/24 for itself");
+        }
         assertThat(store().list()).containsExactly(first, second);
     }
 

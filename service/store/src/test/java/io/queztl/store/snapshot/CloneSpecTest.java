@@ -131,7 +131,7 @@ class CloneSpecTest {
     void resumed_hasTheSavedDevices_withThePortsOfTheDefinition() {
         VmSpec saved = spec(IMAGE, ROOT, net("8080:80"));
         SnapshotManifest manifest =
-                new SnapshotManifest("a", Instant.EPOCH, null, true, saved, Map.of(), false);
+                new SnapshotManifest("a", null, Instant.EPOCH, null, true, saved, Map.of(), false);
         VmSpec definition = spec(IMAGE, net("9090:90")).named("b");
 
         VmSpec resumed = CloneSpec.resumed(definition, manifest, Path.of("/s"), null, List.of());

@@ -1,5 +1,6 @@
 package io.queztl.images.disk;
 
+import io.queztl.linux.TcpTable;
 import java.io.Closeable;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
@@ -33,6 +34,7 @@ public final class NbdServer implements Closeable {
     private final String export;
     private final ServerSocketChannel server;
     private final Set<SocketChannel> clients = ConcurrentHashMap.newKeySet();
+    private volatile boolean anyUser;
 
     /** Listens at the address, TCP or Unix; the image stays the caller's to close. */
     public NbdServer(DiskImage image, String export, SocketAddress address) throws IOException {
@@ -72,7 +74,7 @@ public final class NbdServer implements Closeable {
             } catch (ClosedChannelException e) {
                 return;
             }
-            if (clients.size() >= MAX_CLIENTS) {
+            if (clients.size() >= MAX_CLIENTS || !isAdmitted(client)) {
                 client.close();
                 continue;
             }
@@ -81,6 +83,17 @@ public final class NbdServer implements Closeable {
             thread.setDaemon(true);
             thread.start();
         }
+    }
+
+    /** Admits the TCP clients of all users, and not only those of this user and of root. */
+    public void admitAnyUser() {
+        anyUser = true;
+    }
+
+    private boolean isAdmitted(SocketChannel client) throws IOException {
+        return anyUser
+                || address() instanceof UnixDomainSocketAddress
+                || TcpTable.isFromOwnUser(client.socket());
     }
 
     private void serve(SocketChannel client) {

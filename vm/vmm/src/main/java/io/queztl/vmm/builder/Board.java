@@ -10,7 +10,9 @@ import io.queztl.devices.vfio.AssignedDevice;
 import io.queztl.devices.virtio.VirtioDevice;
 import io.queztl.devices.virtio.block.VirtioBlock;
 import io.queztl.devices.virtio.fs.VirtioFs;
+import io.queztl.images.disk.DiskMirror;
 import io.queztl.images.disk.MigratableImage;
+import io.queztl.images.disk.MirroredImage;
 import io.queztl.machine.bus.Bus;
 import io.queztl.machine.compute.ComputeService;
 import io.queztl.machine.cpu.Accelerator;
@@ -87,6 +89,12 @@ final class Board {
 
     /** The images below {@link #disks}. */
     final List<MigratableImage> images = new CopyOnWriteArrayList<>();
+
+    /** The images above {@link #disks}. */
+    final List<MirroredImage> mirrored = new CopyOnWriteArrayList<>();
+
+    /** Null unless the disks' changes are also kept elsewhere. */
+    volatile @Nullable DiskMirror mirror;
 
     /** The first one is the console. */
     final List<Serial> serialPorts = new ArrayList<>();

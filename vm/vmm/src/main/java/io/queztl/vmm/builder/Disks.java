@@ -4,10 +4,12 @@ import io.queztl.devices.virtio.block.VirtioBlock;
 import io.queztl.devices.virtio.scsi.VirtioScsi;
 import io.queztl.images.disk.CopyBeforeWrite;
 import io.queztl.images.disk.DiskImage;
+import io.queztl.images.disk.DiskMirror;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
 import io.queztl.images.disk.MigratableImage;
+import io.queztl.images.disk.MirroredImage;
 import io.queztl.images.disk.WatchedImage;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.FileFailure;
@@ -46,8 +48,17 @@ final class Disks {
         board.disks.add(index, new DiskCopies.Source(disk, opened));
         DiskImage watched = new WatchedImage(opened, board.peripherals.disks(), disk.overlay());
         String name = slots.name("disk");
+        MirroredImage mirrored =
+                new MirroredImage(
+                        watched,
+                        Integer.parseInt(name.substring("disk".length())),
+                        () -> board.mirror);
+        board.mirrored.add(index, mirrored);
+        if (board.mirror instanceof DiskMirror mirror && mirrored.needsMirror()) {
+            mirror.diskAdded();
+        }
         DiskImage image =
-                new MeteredImage(new LimitedImage(watched, board.limiter), name, board.meters);
+                new MeteredImage(new LimitedImage(mirrored, board.limiter), name, board.meters);
         Closer closer = board.closer.add(new Closer());
         closer.add(() -> close(image, disk));
         if (disk.isDisc()) {

@@ -2,6 +2,7 @@ package io.queztl.vmm.builder;
 
 import io.queztl.linux.UsableMemory;
 import io.queztl.vmm.config.MemorySize;
+import io.queztl.vmm.config.VmException;
 import java.nio.file.Path;
 
 /**
@@ -10,7 +11,7 @@ import java.nio.file.Path;
  * @param bytes {@link Long#MAX_VALUE} where that cannot be known
  * @param limited whether it is less than the host has
  */
-record HostMemory(long bytes, boolean limited) {
+public record HostMemory(long bytes, boolean limited) {
     /** What a VM needs beside its guest's memory: the JVM with translated code, measured. */
     private static final long OWN = 256L << 20;
 
@@ -27,6 +28,27 @@ record HostMemory(long bytes, boolean limited) {
     static HostMemory available(Path root) {
         UsableMemory memory = UsableMemory.measure(root);
         return new HostMemory(memory.totalBytes(), memory.limited());
+    }
+
+    /**
+     * Checks that a guest fits into this host.
+     *
+     * @param resident how much of the guest's memory this host may have to hold
+     * @throws VmException if it does not
+     */
+    public static void require(long guest, long resident) {
+        HostMemory host = available();
+        if (resident > host.bytes) {
+            throw new VmException(
+                    VmException.Code.HOST,
+                    "%s %dM of memory, so a guest of %s does not fit; give it less."
+                            .formatted(
+                                    host.limited
+                                            ? "this process's control group or container is limited to"
+                                            : "the host has",
+                                    host.bytes >> 20,
+                                    MemorySize.format(guest)));
+        }
     }
 
     /**

@@ -135,6 +135,7 @@ public final class HotDevices {
         } else {
             board.disks.remove(index);
             board.images.remove(index);
+            board.mirrored.remove(index);
         }
         Closer closer = slots.remove(device);
         describe(board.config.withoutDevice(kind, index));

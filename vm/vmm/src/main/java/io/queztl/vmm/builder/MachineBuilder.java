@@ -159,19 +159,7 @@ public final class MachineBuilder {
         }
         OptionalDevices.check(config);
         AssignedDevices.check(config);
-        HostMemory host = HostMemory.available();
-        if (accelerator.residentLimit(config.bootMemory()) > host.bytes()) {
-            throw new VmException(
-                    VmException.Code.HOST,
-                    "%s %dM of memory, so a guest of %s does not fit; give it less."
-                            .formatted(
-                                    host.limited()
-                                            ? "this process's control group or container is"
-                                                    + " limited to"
-                                            : "the host has",
-                                    host.bytes() >> 20,
-                                    MemorySize.format(config.bootMemory())));
-        }
+        HostMemory.require(config.bootMemory(), accelerator.residentLimit(config.bootMemory()));
         int bits = model.identity().physicalBits();
         long most = Layout.pciMmio64(bits) - Layout.HIGH_RAM_START;
         if (config.memoryBytes() > most) {

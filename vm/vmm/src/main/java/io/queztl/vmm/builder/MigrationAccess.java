@@ -81,6 +81,11 @@ public final class MigrationAccess {
         return board.disks.get(index).image();
     }
 
+    /** The number of a disk in the changes that a mirror receives. */
+    public int diskNumber(int index) {
+        return board.mirrored.get(index).number();
+    }
+
     /** The firmware's variables, for a checkpoint; empty if there are none. */
     public byte[] variables() {
         return board.variables == null ? new byte[0] : board.variables.content();

@@ -4,6 +4,8 @@ import io.queztl.devices.legacy.OutputBuffer;
 import io.queztl.devices.legacy.Serial;
 import io.queztl.devices.virtio.VirtioDevice;
 import io.queztl.devices.virtio.block.VirtioBlock;
+import io.queztl.images.disk.DiskMirror;
+import io.queztl.images.disk.MirroredImage;
 import io.queztl.images.disk.NoRoomException;
 import io.queztl.machine.compute.ComputeService;
 import io.queztl.machine.cpu.Accelerator;
@@ -23,6 +25,7 @@ import io.queztl.vmm.snapshot.SavedPowerOn;
 import io.queztl.vmm.vcpu.VcpuThread;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -641,6 +644,27 @@ public final class VirtualMachine implements AutoCloseable {
     /** Makes disk writes wait, and drops packets, while the VM does not have a permit. */
     public void permit(Permit permit) {
         board.limiter.permit(permit);
+    }
+
+    /** Sends the changes to its writable local disks to a mirror, for which flushes then wait. */
+    public void mirror(DiskMirror mirror) {
+        board.mirror = mirror;
+    }
+
+    /** Returns those disks by their locations; not while one is attached or detached. */
+    public Map<String, MirroredImage> mirroredDisks() {
+        Map<String, MirroredImage> disks = new HashMap<>();
+        for (int i = 0; i < board.mirrored.size(); i++) {
+            if (board.mirrored.get(i).needsMirror()) {
+                disks.put(board.disks.get(i).config().location(), board.mirrored.get(i));
+            }
+        }
+        return disks;
+    }
+
+    /** Returns whether it has such a disk. */
+    public boolean needsMirror() {
+        return board.mirrored.stream().anyMatch(MirroredImage::needsMirror);
     }
 
     /** Returns whether it has its permit, or needs none. */

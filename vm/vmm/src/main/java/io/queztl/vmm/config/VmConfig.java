@@ -65,6 +65,28 @@ public record VmConfig(
     /** Checks everything that can be known without the host and the accelerator. */
     public VmConfig {
         devices = List.copyOf(devices);
+        checkSize(cpus, memoryBytes);
+        if (nodes != 1) {
+            checkNodes(nodes, cpus, memoryBytes);
+        }
+        if ((kernel == null) == (firmware == null)) {
+            throw invalid("a VM boots either a kernel or firmware; name one of them.");
+        }
+        if (firmware != null && (initrd != null || !commandLine.isEmpty())) {
+            throw invalid(
+                    "firmware loads the kernel, initrd and command line from the disk; omit them.");
+        }
+        if (commandLine.indexOf('\0') >= 0) {
+            throw invalid("the kernel command line has a NUL character; remove it.");
+        }
+    }
+
+    /**
+     * Checks that a machine can have these vCPUs and this RAM.
+     *
+     * @throws VmException if it cannot
+     */
+    public static void checkSize(long cpus, long memoryBytes) {
         if (cpus < 1 || cpus > MAX_CPUS) {
             throw invalid(
                     "a VM must have 1 to %d vCPUs, not %d; set the number with --cpus."
@@ -81,19 +103,6 @@ public record VmConfig(
             throw invalid(
                     "%s of memory is not a multiple of 4K; choose one with --memory."
                             .formatted(MemorySize.format(memoryBytes)));
-        }
-        if (nodes != 1) {
-            checkNodes(nodes, cpus, memoryBytes);
-        }
-        if ((kernel == null) == (firmware == null)) {
-            throw invalid("a VM boots either a kernel or firmware; name one of them.");
-        }
-        if (firmware != null && (initrd != null || !commandLine.isEmpty())) {
-            throw invalid(
-                    "firmware loads the kernel, initrd and command line from the disk; omit them.");
-        }
-        if (commandLine.indexOf('\0') >= 0) {
-            throw invalid("the kernel command line has a NUL character; remove it.");
         }
     }
 

@@ -1,5 +1,7 @@
 package io.queztl.vmm.gdb;
 
+import io.queztl.linux.Log;
+import io.queztl.linux.TcpTable;
 import io.queztl.machine.cpu.CpuState;
 import io.queztl.machine.cpu.Vcpu;
 import io.queztl.machine.cpu.Watchpoint;
@@ -122,23 +124,33 @@ public final class GdbServer implements AutoCloseable {
     private void accept() {
         while (!server.isClosed()) {
             try (Socket socket = server.accept()) {
-                socket.setTcpNoDelay(true);
-                Connection c = new Connection(socket);
-                connection = c;
-                machine.stand();
-                c.serve();
+                if (TcpTable.isFromOwnUser(socket)) {
+                    serve(socket);
+                } else {
+                    Log.debugf(GdbServer.class, "a debugger of another user is refused");
+                }
             } catch (IOException e) {
                 // The debugger went away; the next one may come.
-            } finally {
-                if (connection instanceof Connection c) {
-                    c.leave();
-                }
-                connection = null;
-                breakpoints.clear();
-                watchpoints.clear();
-                setBreakpoints();
-                machine.goOn(vcpus, false);
             }
+        }
+    }
+
+    private void serve(Socket socket) throws IOException {
+        try {
+            socket.setTcpNoDelay(true);
+            Connection c = new Connection(socket);
+            connection = c;
+            machine.stand();
+            c.serve();
+        } finally {
+            if (connection instanceof Connection c) {
+                c.leave();
+            }
+            connection = null;
+            breakpoints.clear();
+            watchpoints.clear();
+            setBreakpoints();
+            machine.goOn(vcpus, false);
         }
     }
 

@@ -173,6 +173,9 @@ final class NamedNetworks {
             return false;
         }
         int to = packet.getInt(at + DESTINATION);
+        if (to == addresses.gateway().v4() || to == addresses.dns().v4()) {
+            return false; // also if a network's subnet includes the guest's own
+        }
         for (int i = 0; i < networks.size(); i++) {
             Endpoint each = networks.get(i);
             if (each.reaches(to)) {

@@ -1,0 +1,121 @@
+package io.queztl.store.journal;
+
+import io.queztl.linux.DurableFiles;
+import java.io.File;
+import java.io.FileInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.RandomAccessFile;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+
+/** The real {@link Segments}. It uses no channels, which an interrupt would close. */
+public final class SegmentFiles implements Segments {
+    private static final String PREFIX = "journal-";
+    private static final int BYTES_PER_SPACE_CHECK = 1 << 20;
+
+    private final Path folder;
+    private final long reserve;
+
+    /**
+     * @param reserve how many bytes of the file system must stay free
+     */
+    public SegmentFiles(Path folder, long reserve) {
+        this.folder = folder;
+        this.reserve = reserve;
+    }
+
+    private Path file(long number) {
+        return folder.resolve(PREFIX + number);
+    }
+
+    @Override
+    public List<Long> recover() throws IOException {
+        List<Long> numbers;
+        try (Stream<Path> files = Files.list(folder)) {
+            numbers =
+                    files.map(file -> String.valueOf(file.getFileName()))
+                            .filter(name -> name.matches(PREFIX + "[0-9]{1,18}"))
+                            .map(name -> Long.valueOf(name.substring(PREFIX.length())))
+                            .toList();
+        }
+        for (long number : numbers) {
+            DurableFiles.sync(file(number));
+        }
+        DurableFiles.syncFolder(folder);
+        return numbers;
+    }
+
+    /** The checkpoint that replaces the journal needs about as much room again. */
+    private void requireRoom() throws IOException {
+        long needed = reserve;
+        for (File each :
+                Objects.requireNonNullElse(
+                        folder.toFile().listFiles((_, name) -> name.startsWith(PREFIX)),
+                        new File[0])) {
+            needed += each.length();
+        }
+        if (folder.toFile().getUsableSpace() < needed) {
+            throw new IOException(
+                    "less than %d MiB are free in %s; free some disk space"
+                            .formatted(needed >> 20, folder));
+        }
+    }
+
+    @Override
+    public Output create(long number) throws IOException {
+        requireRoom();
+        DurableFiles.create(file(number), new byte[0]);
+        return new FileOutput(new RandomAccessFile(file(number).toFile(), "rw"));
+    }
+
+    @Override
+    public InputStream read(long number) throws IOException {
+        return new FileInputStream(file(number).toFile());
+    }
+
+    @Override
+    public void delete(long number) throws IOException {
+        Files.deleteIfExists(file(number));
+    }
+
+    private final class FileOutput implements Output {
+        private final RandomAccessFile file;
+        private long length;
+        private long synced;
+        private long checked;
+
+        FileOutput(RandomAccessFile file) {
+            this.file = file;
+        }
+
+        @Override
+        public void write(byte[] bytes) throws IOException {
+            if (length - checked >= BYTES_PER_SPACE_CHECK) {
+                requireRoom();
+                checked = length;
+            }
+            file.write(bytes);
+            length += bytes.length;
+        }
+
+        @Override
+        public void sync() throws IOException {
+            file.getFD().sync();
+            synced = length;
+        }
+
+        /** After a failed sync, the cache has bytes that a second one would not write. */
+        @Override
+        public void close() throws IOException {
+            try (file) {
+                if (file.length() > synced) {
+                    file.setLength(synced);
+                }
+            }
+        }
+    }
+}
