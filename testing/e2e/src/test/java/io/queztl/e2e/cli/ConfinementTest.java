@@ -94,8 +94,9 @@ class ConfinementTest extends OwnFoldersFixture {
                 "-o",
                 agent.toString(),
                 "suites/confined.c");
+        String share = "--share=" + Files.createDirectory(folder.resolve("shared")) + ":s:rw";
         with(mode, "-agentpath:" + agent + "=" + folder, "-Dqueztl.landlock=" + abi)
-                .done("run", "-d", "--name=box", "--accel=software", "--exec", "sleep 600");
+                .done("run", "-d", "--name=box", "--accel=software", share, "--exec", "sleep 600");
         // The right to change the description ends with this request.
         own.done("update", "--limit", "cpu=0.77", "box");
         assertThat(folder.resolve("queztl/vms/names/box/spec.json")).content().contains("77");

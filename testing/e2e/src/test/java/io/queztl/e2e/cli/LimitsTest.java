@@ -74,8 +74,8 @@ class LimitsTest extends OwnFoldersFixture {
         assertThat(guest("rm /tmp/a")).isEmpty();
         own.done("update", "a", "-c=2");
         assertThat(guest("nproc")).isEqualTo("2");
-        own.refused(12, "start it with --max-cpus 4.", "update", "a", "-c=4");
-        own.refused(12, "start it with --max-memory 2G.", "update", "a", "-m=2G");
+        own.refused(12, "set --max-cpus to 4.", "update", "a", "-c=4");
+        own.refused(12, "set --max-memory to 2G.", "update", "a", "-m=2G");
         // It is the same VM when it starts again.
         own.done("restart", "a");
         assertThat(guest("nproc")).isEqualTo("2");

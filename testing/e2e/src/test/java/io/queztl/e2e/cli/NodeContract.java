@@ -163,8 +163,17 @@ public abstract class NodeContract {
                 ErrorCode.INVALID_ARGUMENT,
                 "speed",
                 () -> node().update("a", change.withLimits("speed=1")));
+        assertFails(
+                ErrorCode.INVALID_ARGUMENT,
+                "does not fit",
+                () -> node().update("a", change.withSize(null, MIB << 30)));
+        assertFails(
+                ErrorCode.INVALID_ARGUMENT,
+                "cannot be less",
+                () -> node().update("a", change.withMaximum(1L, null)));
         assertThat(node().inspect("a").definition()).isEqualTo(before);
 
+        node().update("a", VmUpdate.NONE.withMaximum(3L, 48 * MIB));
         VmInfo after = node().update("a", change.withName("b"));
 
         assertThat(after.name()).isEqualTo("b");
@@ -173,6 +182,7 @@ public abstract class NodeContract {
         VmSpec spec = node().inspect("b").definition().spec();
         assertThat(spec.cpus()).isEqualTo(2);
         assertThat(spec.memoryBytes()).isEqualTo(64 * MIB);
+        assertThat(spec.maximum()).isEqualTo(new VmSpec.Maximum(3, 64 * MIB));
         assertThat(spec.limits().cpuPercent()).isEqualTo(50);
     }
 
@@ -196,6 +206,10 @@ public abstract class NodeContract {
                 ErrorCode.CONFLICT,
                 "--max-memory",
                 () -> node().update("a", VmUpdate.NONE.withSize(null, 96 * MIB)));
+        assertFails(
+                ErrorCode.CONFLICT,
+                "stop it first",
+                () -> node().update("a", VmUpdate.NONE.withMaximum(2L, null)));
 
         assertThat(node().update("a", VmUpdate.NONE.withName("b").withLimits("cpu=0.5")).name())
                 .isEqualTo("b");

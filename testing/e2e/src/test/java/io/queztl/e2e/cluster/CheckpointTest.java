@@ -169,7 +169,7 @@ class CheckpointTest extends ClusterFixture {
         write(200);
         assertHeld(data);
         assertThat(node(2).done("ps"))
-                .containsPattern("UPTIME CHECKPOINT  PORTS.*\nkept .* \\d+s +\\d+s  ");
+                .containsPattern("UPTIME CHECKPOINT  PORTS.*\nkept .* \\d+s +sync  ");
 
         write(2);
         node(1).done("stop", "--force", VM);
@@ -207,7 +207,7 @@ class CheckpointTest extends ClusterFixture {
         new OwnFolders(files).refused(USAGE, "needs a cluster", "run", "-d", "--ha");
         node.refused(USAGE, "needs -d", "run", "--ha", "--exec", "true");
         node.refused(USAGE, "leave out --rm and --local", "run", "-d", "--ha", "--local");
-        node.refused(USAGE, "expected 'on', 'off' or 'unfenced'", "run", "-d", "--ha=maybe");
+        node.refused(USAGE, "expected 'on', 'off', 'unfenced' or", "run", "-d", "--ha=maybe");
         node.refused(USAGE, "the folder " + files, "run", "-d", "--ha", "-v", files + ":/m");
         Node api = api(1);
         api.volumes().create("plain", Map.of());

@@ -105,7 +105,8 @@ class ClusterBackupTest extends ClusterFixture {
                                 "RESTIC_CACHE_DIR",
                                 Secret.of(folder.resolve("cache").toString())));
         VmSelection configuration = new VmSelection(List.of(), List.of(), false, true);
-        ScheduleRequest request = new ScheduleRequest(null, configuration, place, 3600, null, null);
+        ScheduleRequest request =
+                new ScheduleRequest(null, configuration, place, 3600, null, null, false);
         List<Callable<String>> commands = new ArrayList<>();
         for (int number : List.of(1, 2, 3)) {
             commands.add(() -> api(number).backups().setSchedule(request, _ -> {}));

@@ -74,7 +74,8 @@ class ClusterViewTest extends ClusterFixture {
         run(1, "db-1", "node3", "sleep 100000");
         assertThat(node(1).done("fork", "db")).isEqualTo("db-2\n");
         node(1).refused(12, "on node 'node2'", "snapshot", "db-1", "view-saved");
-        node(1).done("restore", "--into", "db-1", "view-saved");
+        node(1).refused(12, "--from-other-vm", "restore", "--into", "db-1", "view-saved");
+        node(1).done("restore", "--into", "db-1", "--from-other-vm", "view-saved");
         assertThat(node(1).done("snapshot", "ls")).containsPattern("view-saved +node3 +db");
         assertThat(node(1).done("exec", "db-1", "cat", "/tmp/copy")).isEqualTo("data");
         node(3).done("restore", "--into", "db", "view-saved");

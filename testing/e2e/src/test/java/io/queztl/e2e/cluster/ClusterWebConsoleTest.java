@@ -3,10 +3,12 @@ package io.queztl.e2e.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.e2e.daemon.Browser;
+import io.queztl.e2e.support.TinyKernel;
 import io.queztl.e2e.support.Tool;
 import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -40,7 +42,7 @@ class ClusterWebConsoleTest {
             cancelAMigration(browser, cluster);
             browser.press("Migrate");
             browser.await(shows(".bar .badge", "on node3"));
-            browser.await(shows("#messages", "Migrated demo to node3"));
+            browser.await(shows("#messages", "demo migrated from node2 to node3"));
             browser.value("document.querySelector('.xterm-helper-textarea').focus()");
             browser.type("echo $((6 * 7)) '<b>'");
             browser.await(shows(".xterm-rows", "42 <b>"));
@@ -52,11 +54,12 @@ class ClusterWebConsoleTest {
             browser.press("Drain"); // the last button is that of node 3
             browser.await(shows("dialog", "Drain node3"));
             browser.press("Drain");
-            browser.await(shows("#messages", "Drained node3: 1 migrated."));
+            browser.await(shows("#messages", "node3 is drained: 1 migrated."));
             browser.await(shows("[data-node=node3]", "No VMs."));
             browser.press("Undrain");
             browser.await("!" + shows("[data-node=node3]", "drained"));
 
+            readTasks(browser, cluster);
             showASilentNode(browser, cluster);
             browser.press("Add node");
             browser.await(shows("dialog pre", "queztl cluster join "));
@@ -81,6 +84,38 @@ class ClusterWebConsoleTest {
         save(browser, "cancelled");
         assertThat(cluster.node(1).done("ps")).contains("node2");
         browser.fill("bandwidth", "");
+    }
+
+    /** A VM that is not persistent cannot leave its node. */
+    private static void readTasks(Browser browser, TestCluster cluster) throws Exception {
+        cluster.node(3)
+                .done(
+                        "run",
+                        "-d",
+                        "--rm",
+                        "--local",
+                        "--name=stays",
+                        "-m=16M",
+                        "--kernel=" + TinyKernel.HALT.write(cluster.node(3).folder()));
+        browser.submit("Drain", "Drain");
+        browser.awaitText("#messages", "stays stays on node3: it is not persistent");
+        cluster.node(3).done("stop", "--force", "stays");
+        browser.press("Undrain");
+
+        browser.value("(messages.replaceChildren(), location.hash = '#/tasks')");
+        for (String row :
+                List.of(
+                        "drainnode3incomplete",
+                        "drainnode3done",
+                        "migratedemocancelled",
+                        "check migrationdemodone")) {
+            browser.awaitText("tbody", row);
+        }
+        save(browser, "tasks");
+        assertThat(cluster.node(2).done("tasks"))
+                .containsPattern("node1 .* drain +node3 +incomplete")
+                .containsPattern("warning +stays stays on node3");
+        browser.value("location.hash = '#/nodes'");
     }
 
     private static void showASilentNode(Browser browser, TestCluster cluster) throws Exception {

@@ -290,11 +290,11 @@ class DeviceChangeTest extends ClusterFixture {
         assertChanged("copy", port);
         // A rollback takes the size from the definition, which the restore has written.
         node(2).done("update", "copy", "--limit=cpu=0");
-        node(2).done("restore", "changed", "--into", "copy");
+        node(2).done("restore", "changed", "--into", "copy", "--from-other-vm");
         assertSize("copy", 2, 256, "max");
 
         node(2).done("update", "copy", "--cpus=1", "--memory=224M");
-        node(2).done("restore", "changed", "--into", "copy");
+        node(2).done("restore", "changed", "--into", "copy", "--from-other-vm");
         assertSize("copy", 1, 224, "max");
 
         // What boots it has been through a migration and a snapshot by now.

@@ -128,6 +128,15 @@ final class FailingCluster implements AutoCloseable {
                                 && Instant.parse(last.taken()).isAfter(now));
     }
 
+    /** Leaves a VM's further writes to its journals alone. */
+    void endCheckpoints(int node, String name) throws Exception {
+        api(node).cluster().configure("checkpoint-interval", "3600");
+        await("the end of the checkpoints")
+                .until(() ->
+                        info(node, name).checkpoint() instanceof CheckpointInfo last
+                                && Objects.requireNonNull(last.ageSeconds()) >= 2);
+    }
+
     /** Waits until a VM has started on one of some nodes, and returns that. */
     int awaitRunning(String name, int... among) throws Exception {
         IntPredicate runs = node -> stored(node, name) instanceof StoredVm vm && hasStarted(vm);

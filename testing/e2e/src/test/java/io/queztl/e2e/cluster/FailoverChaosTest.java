@@ -20,7 +20,6 @@ import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -60,18 +59,10 @@ class FailoverChaosTest {
         PARTITION
     }
 
-    /**
-     * One fault.
-     *
-     * @param checkpoint the time that {@code ps} showed just before it
-     * @param boot the one that it hit
-     */
-    private record Strike(Instant time, Instant checkpoint, String boot) {}
-
     private final long seed = Seeds.seed("FailoverChaosTest");
     private final Random random = new Random(seed);
     private final RecordDisk records = new RecordDisk();
-    private final List<Strike> strikes = new ArrayList<>();
+
     @AutoClose private final SeparateHosts hosts = new SeparateHosts(FailingCluster.timeScale());
 
     FailoverChaosTest() throws IOException {}
@@ -94,18 +85,12 @@ class FailoverChaosTest {
                             .collect(Collectors.toSet()));
             endure(image.toString());
             Set<RecordDisk.Entry> written = Set.copyOf(RecordDisk.read(client.open(image, true)));
-            assertThat(
-                            records.acknowledged().keySet().stream()
-                                    .filter(each -> !written.contains(each)))
-                    .as("the lost records of seed %d", seed)
-                    .isEmpty();
-            System.out.printf(
-                    "all %d acknowledged records are on the disk%n", records.acknowledged().size());
+            assertNoneLost(written);
         }
     }
 
     @Test
-    void onALocalDisk_onlyWhatCameAfterTheCheckpointIsLost() throws Exception {
+    void onALocalDisk_noAcknowledgedRecordIsLost() throws Exception {
         hosts.setUp();
         Path file = hosts.on(1).folder().resolve("records.raw");
         Images.createRaw(file, RecordDisk.BYTES);
@@ -125,29 +110,15 @@ class FailoverChaosTest {
                                         vm.metadata().folder().resolve(location),
                                         ImageFormat.RAW,
                                         new ImageOptions(true, false))));
-        Duration worst = Duration.ZERO;
-        for (Map.Entry<RecordDisk.Entry, Instant> ack : records.acknowledged().entrySet()) {
-            if (!written.contains(ack.getKey())) {
-                // The fault that ended its boot.
-                Strike strike =
-                        strikes.reversed().stream()
-                                .filter(each -> each.boot().equals(ack.getKey().boot()))
-                                .findFirst()
-                                .orElseThrow();
-                assertThat(ack.getValue())
-                        .as("the lost %s of seed %d", ack.getKey(), seed)
-                        .isAfter(strike.checkpoint());
-                worst =
-                        Collections.max(
-                                List.of(worst, Duration.between(ack.getValue(), strike.time())));
-            }
-        }
+        assertNoneLost(written);
+    }
+
+    private void assertNoneLost(Set<RecordDisk.Entry> written) {
+        assertThat(records.acknowledged().keySet().stream().filter(each -> !written.contains(each)))
+                .as("the lost records of seed %d", seed)
+                .isEmpty();
         System.out.printf(
-                "%d of %d acknowledged records are on the disk; with a checkpoint every %d s, the oldest lost one was written %.1f s before its fault%n",
-                records.acknowledged().keySet().stream().filter(written::contains).count(),
-                records.acknowledged().size(),
-                INTERVAL_SECONDS,
-                worst.toMillis() / 1e3);
+                "all %d acknowledged records are on the disk%n", records.acknowledged().size());
     }
 
     /** Runs the guest through all faults, stops it, and returns its last host. */
@@ -194,15 +165,10 @@ class FailoverChaosTest {
      */
     private void strike(Fault fault, boolean brief) throws Exception {
         int host = awaitCalm();
-        Instant checkpoint = awaitProtection(host);
+        awaitProtection(host);
         pause(random.nextInt(1000));
         Set<String> boots = records.boots();
         List<ProcessHandle> processes = hosts.processes(host);
-        strikes.add(
-                new Strike(
-                        Instant.now(),
-                        checkpoint,
-                        records.acknowledged().lastEntry().getKey().boot()));
         long begun = System.nanoTime();
         switch (fault) {
             case KILL -> FailingCluster.signal("KILL", processes);
@@ -240,19 +206,17 @@ class FailoverChaosTest {
                 : awaitCalm();
     }
 
-    /** Waits for a checkpoint of the present boot on both other hosts, and returns its time. */
-    private Instant awaitProtection(int host) throws Exception {
+    /** Waits for a checkpoint of the present boot on both other hosts. */
+    private void awaitProtection(int host) throws Exception {
         Instant now = Instant.now();
-        JsonNode held =
-                await("a checkpoint")
-                        .until(
-                                () -> checkpoint(host),
-                                checkpoint ->
-                                        checkpoint.path("nodes").size() == 2
-                                                && Instant.parse(
-                                                                checkpoint.path("taken").asString())
-                                                        .isAfter(now));
-        return Instant.parse(held.path("taken").asString());
+
+        await("a checkpoint")
+                .until(
+                        () -> checkpoint(host),
+                        checkpoint ->
+                                checkpoint.path("nodes").size() == 2
+                                        && Instant.parse(checkpoint.path("taken").asString())
+                                                .isAfter(now));
     }
 
     private JsonNode checkpoint(int host) throws Exception {

@@ -4,7 +4,6 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.queztl.api.CheckpointInfo;
 import io.queztl.api.DeviceSet;
 import io.queztl.api.Node;
 import io.queztl.api.StopOptions;
@@ -21,6 +20,7 @@ import io.queztl.base.files.FileTrees;
 import io.queztl.base.process.ProcessText;
 import io.queztl.e2e.daemon.Api;
 import io.queztl.e2e.support.OwnFolders;
+import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.ThroughLauncher;
 import io.queztl.e2e.support.TinyKernel;
 import io.queztl.e2e.support.Tool;
@@ -200,9 +200,17 @@ class FailoverTest {
         cluster.on(other).done("update", DB, "-p", port + ":7");
         String id = cluster.info(own, DB).id();
         ProcessHandle old = cluster.runner(own, DB);
-        db.append(own, "kept");
         cluster.awaitCheckpoint(own, DB);
-
+        cluster.endCheckpoints(own, DB);
+        Path plugged = folder.resolve("plugged.raw");
+        Images.createRaw(plugged, 8 << 20);
+        cluster.api(own)
+                .update(
+                        DB,
+                        VmUpdate.NONE.adding(
+                                DeviceSet.NONE.withDisks(plugged + ",format=raw,serial=hot")));
+        db.shell(own, "echo plugged | busybox dd of=%s conv=fsync".formatted(EXPORT));
+        db.append(own, "kept");
         cluster.freeze(own);
         long begun = System.nanoTime();
         int node = cluster.awaitRunning(DB, other, third);
@@ -213,6 +221,8 @@ class FailoverTest {
         assertThat(ProcessText.environment(old)).as("of a process that has ended").isEmpty();
         assertThat(cluster.info(own, DB).id()).isEqualTo(id);
         db.awaitIntact(node);
+        assertThat(db.shell(node, "busybox head -n 1 " + EXPORT)).isEqualTo("plugged\n");
+        cluster.api(node).update(DB, VmUpdate.NONE.removing(DeviceSet.NONE.withDisks("hot")));
         await("an echo").until(() -> DeviceChangeTest.echoes(port));
         assertThat(cluster.on(own).done("cluster", "aside", "ls"))
                 .containsPattern("db .*failed over to node 'node" + node);
@@ -220,7 +230,7 @@ class FailoverTest {
     }
 
     @Test
-    void killedNode_losesOnlyWhatTheCheckpointLacks_andKeepsThatForItsUser() throws Exception {
+    void killedNode_losesNoFlushedWrite_unlessItsVmHasOnlyCheckpoints() throws Exception {
         Node api = cluster.api(other);
         OwnFolders user = cluster.on(other);
         configure("failover-max-loss", "0");
@@ -230,19 +240,22 @@ class FailoverTest {
         Files.writeString(disk, "%-65536s".formatted("kept"));
         runTiny("idle", "--ha", "--disk", disk + ",format=raw");
         runTiny("junk", "--ha");
+        runTiny(
+                "fast",
+                "--ha=checkpoints",
+                "--disk",
+                Files.copy(disk, folder.resolve("fast.raw")) + ",format=raw");
         cluster.on(own).done("stop", "--force", "idle", "junk");
         String addresses = "busybox ip -4 -o address | busybox awk '{ print $4 }'";
         String before = db.shell(own, addresses);
         db.append(own, "early");
-        for (String name : List.of("picky", "idle", DB)) {
+        for (String name : List.of("picky", "idle", "fast", DB)) {
             cluster.awaitCheckpoint(own, name);
         }
-        configure("checkpoint-interval", "3600");
-        await("the end of the checkpoints")
-                .until(() ->
-                        cluster.info(own, DB).checkpoint() instanceof CheckpointInfo last
-                                && requireNonNull(last.ageSeconds()) >= 3);
-        db.shell(own, "echo late >/data/late; busybox sync");
+        cluster.endCheckpoints(own, DB);
+        assertThat(requireNonNull(cluster.info(own, DB).checkpoint()).synchronous()).isTrue();
+        assertThat(requireNonNull(cluster.info(own, "fast").checkpoint()).synchronous()).isFalse();
+        db.append(own, "late");
         long runs = runs(picky);
 
         cluster.kill(own);
@@ -253,8 +266,9 @@ class FailoverTest {
         cluster.awaitRunning("picky", third);
         assertThat(user.done("inspect", "picky")).contains("failed over from node" + own);
 
-        awaitInspect(DB, "accepts the loss");
-        user.done("cluster", "failover", DB);
+        awaitInspect("fast", "accepts the loss");
+        user.done("cluster", "failover", "fast");
+        assertThat(user.done("inspect", "fast")).containsPattern("local disks after 2.* is lost");
         int node = db.awaitIntact(other, third);
         assertThat(db.shell(node, addresses)).isEqualTo(before);
 
@@ -275,7 +289,7 @@ class FailoverTest {
 
         cluster.heal();
         assertSetAsideWithoutAStart(picky, runs);
-        for (String name : List.of("idle", "junk", DB)) {
+        for (String name : List.of("idle", "junk", "fast", DB)) {
             cluster.awaitAside(own, name);
         }
         List<String> events = new ArrayList<>();
@@ -283,7 +297,7 @@ class FailoverTest {
         assertThat(events).contains("db failover", "db set-aside");
         List<String> disks = cluster.on(own).done("cluster", "aside", "disks", DB).lines().toList();
         assertThat(disks).hasSize(2);
-        String read = "mkdir -p /m; mount /dev/vda /m && cat /m/late";
+        String read = "mkdir -p /m; mount /dev/vda /m && cat /m/log";
         assertThat(cluster.on(own).done("run", "--disk", disks.getLast(), "--exec", read))
                 .contains("late");
         cluster.on(own).done("cluster", "aside", "rm", DB);
@@ -353,6 +367,7 @@ class FailoverTest {
         Thread.sleep(Math.round(14_000 * Double.parseDouble(FailingCluster.timeScale())));
         assertThat(cluster.nodes.processes(own, "daemon")).isEmpty();
         assertThat(db.bootId(own)).isEqualTo(boot);
+        db.append(own, "without a daemon");
         cluster.heal();
 
         long restarted = BootClock.nanos();
@@ -514,7 +529,13 @@ class FailoverTest {
 
         cluster.kill(own);
         cluster.kill(third);
-        cluster.on(other).done("cluster", "recover");
+        // A leader needs a moment to notice that it has lost its quorum.
+        Queztl.Result recovery =
+                await("the loss of the quorum")
+                        .until(
+                                () -> cluster.on(other).run("cluster", "recover"),
+                                result -> !result.err().contains("has a quorum"));
+        assertThat(recovery.status()).as(recovery.err()).isZero();
         vm.awaitIntact(other);
 
         cluster.on(other).done("cluster", "demo", "--down");

@@ -14,6 +14,7 @@ import io.queztl.e2e.support.ServedNodes;
 import io.queztl.limits.Evidence;
 import io.queztl.limits.Subnets;
 import io.queztl.node.Nodes;
+import io.queztl.store.backup.ScheduleBook;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
 import io.queztl.testkit.LongTest;
@@ -175,11 +176,20 @@ class RollingUpgradeTest {
                         + " busybox sleep 100000");
         String boot = done("a", "exec counter cat /proc/sys/kernel/random/boot_id");
         done("a", "snapshot counter old");
+        done(
+                "b",
+                "backup schedule counter --name first --every 1h --to "
+                        + folder.resolve("backups"));
 
         upgrade("a");
         awaitVersions("a", NEW, old, old);
         awaitVersions("b", NEW, old, old);
         done("b", "exec counter ping -c 1 -W 120 db");
+        done(
+                "a",
+                "backup schedule --cluster --name mixed --every 1h --to "
+                        + folder.resolve("backups"));
+        assertThat(done("c", "backup schedule")).contains("first", "mixed");
         assertThat(on("a").run("run", "--nodes", "2", "-m", "256M", "--exec", "true").err())
                 .contains("'b' has Queztl " + old, "finish the upgrade");
 
@@ -203,7 +213,18 @@ class RollingUpgradeTest {
 
         upgrade("c");
         awaitVersions("c", NEW, NEW, NEW);
+        await("the schedules in the cluster's state")
+                .until(() -> ScheduleBook.read(home("b")).source() != null);
+        done("c", "backup schedule --off --name mixed");
+        assertThat(done("b", "backup schedule")).contains("first").doesNotContain("mixed");
         assertThat(done("a", "exec db busybox cat /written")).isEqualTo("a\n");
+        await("the remedy for the old process")
+                .until(() -> done("c", "inspect db").contains("run 'queztl migrate db'"));
+        done("c", "migrate db");
+        await("synchronous flushes")
+                .until(() ->
+                        Nodes.of(home("c")).get("db").checkpoint() instanceof CheckpointInfo last
+                                && last.synchronous());
         done("c", "exec counter ping -c 1 -W 120 db");
         assertThat(done("c", "exec counter cat /proc/sys/kernel/random/boot_id")).isEqualTo(boot);
         assertThat(ServedNodes.count(done("c", "logs counter"))).isPositive();

@@ -168,7 +168,7 @@ final class SeparateHosts implements AutoCloseable {
         return new Home(Map.of("XDG_DATA_HOME", folder(host).toString()));
     }
 
-    private Namespace namespace(int host) {
+    Namespace namespace(int host) {
         return namespaces.get(host - 1);
     }
 

@@ -267,8 +267,14 @@ class AccessTest {
                 "/v1/vms",
                 json("{'name':'cloud','start':false,'distro':'debian:12','screen':true}"));
 
+        String secret = "'start':false,'image':'" + daemon + "/a','environment':{'KEY':'hush'}";
         owner.done(
                 "POST", "/v1/vms", json("{'name':'tied','start':false,'volumes':['@/other:/a']}"));
+        owner.done("POST", "/v1/vms", json("{'name':'quiet'," + secret + "}"));
+        assertThat(owner.done("GET", "/v1/vms/quiet").toString()).contains("hush");
+        assertThat(owner.with(secret("viewer")).done("GET", "/v1/vms/quiet").toString())
+                .contains("***")
+                .doesNotContain("hush");
         operator.refused(403, "POST", "/v1/vms/tied/exec", json("{'command':['true']}"));
         for (String route : List.of("console", "screen", "screenshot", "files?path=/a")) {
             operator.refused(403, "GET", "/v1/vms/tied/" + route, null);
@@ -476,7 +482,7 @@ class AccessTest {
 
             owner.done("DELETE", "/v1/tokens/ana");
             browser.value("location.hash = '#/'");
-            browser.awaitText("h1", "No token");
+            browser.awaitText("main", "Signed outToken 'ana' was revoked");
         }
     }
 }

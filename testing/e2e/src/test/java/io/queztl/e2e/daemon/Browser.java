@@ -212,8 +212,24 @@ public final class Browser implements AutoCloseable {
         String button =
                 "[...document.querySelectorAll('button')].filter(b => b.textContent === '%s').at(-1)"
                         .formatted(text);
-        await(button + " !== undefined && !" + button + ".disabled");
+        await("%1$s !== undefined && !%1$s.disabled && !%1$s.ariaDisabled".formatted(button));
         value(button + ".click()");
+    }
+
+    /** Opens a dialog, fills its fields, which are pairs of name and value, and submits it. */
+    public void submit(String opener, String verb, String... fields) throws Exception {
+        press(opener);
+        await("document.querySelector('dialog[open]') !== null");
+        for (int i = 0; i < fields.length; i += 2) {
+            fill(fields[i], fields[i + 1]);
+        }
+        press(verb);
+    }
+
+    /** Waits until a dialog has closed or failed, and returns its error; empty for none. */
+    public String formError() throws Exception {
+        await("!document.querySelector('dialog') || !!document.querySelector('dialog p.bad')");
+        return value("document.querySelector('dialog p.bad')?.textContent ?? ''");
     }
 
     /** Types into what has the focus, and Enter. */

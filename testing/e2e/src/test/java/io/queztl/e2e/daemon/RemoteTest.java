@@ -221,6 +221,8 @@ class RemoteTest extends OwnFoldersFixture {
         laptop.refused(16, "wrong token", "--remote admin ps");
         node.done("backup restore " + backup + " --from " + place);
         laptop.refused(16, "was revoked", "--remote viewer ps");
-        assertThat(laptop.done("--remote admin cluster drain b")).contains("b is drained");
+        Queztl.Result drain = laptop.run("--remote admin cluster drain b", "");
+        assertThat(drain.err()).contains("warning: volume 'data' stays on b");
+        assertThat(drain.status()).isEqualTo(12);
     }
 }

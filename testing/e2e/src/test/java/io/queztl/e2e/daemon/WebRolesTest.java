@@ -52,6 +52,7 @@ class WebRolesTest extends OwnFoldersFixture {
             snapshots | saved | | Delete, Restore |
             nodes | set aside | | Migrate | Add node, Drain
             groups | A group runs | | Create group |
+            backups | 30 daily | | | Create backup, Edit schedule, Files, Open a place, Restore, Restore several, Restore volume, Schedule backups, Unprotect, Unschedule, Verify
             """;
 
     private final Map<String, String> secrets = new HashMap<>();
@@ -101,6 +102,7 @@ class WebRolesTest extends OwnFoldersFixture {
             checkOffersForAContainer();
             adminChangesDevices();
             adminWatchesATask();
+            lateResult_leavesTheShellAlone();
             operatorTakesItApart();
             assertThat(browser.value("window.ran ?? null")).isEqualTo("null");
         }
@@ -115,15 +117,8 @@ class WebRolesTest extends OwnFoldersFixture {
 
     /** Opens a dialog, fills its fields, which are pairs of name and value, and submits it. */
     private void submit(String opener, String verb, String... fields) throws Exception {
-        browser.press(opener);
-        browser.await("document.querySelector('dialog[open]') !== null");
-        for (int i = 0; i < fields.length; i += 2) {
-            browser.fill(fields[i], fields[i + 1]);
-        }
-        browser.press(verb);
-        browser.await(
-                "!document.querySelector('dialog') || !!document.querySelector('dialog p.bad')");
-        assertThat(browser.value("document.querySelector('dialog')?.innerText ?? ''")).isEmpty();
+        browser.submit(opener, verb, fields);
+        assertThat(browser.formError()).isEmpty();
     }
 
     private void photograph(String name) throws Exception {
@@ -282,14 +277,17 @@ class WebRolesTest extends OwnFoldersFixture {
             visit(role, page, cells[1].strip());
             boolean hasBackups = page.endsWith("backups") && role.equals("admin");
             if (hasBackups) {
-                browser.awaitText("#backups", "protected");
+                browser.awaitText("main", "protected");
             }
             String allowed = String.join(",", List.of(cells).subList(2, 3 + ROLES.indexOf(role)));
-            List<String> offered = new ArrayList<>(shown("main :is(button, .button):not(th *)"));
+            List<String> offered =
+                    new ArrayList<>(shown("main :is(button, .button):not(th *, [aria-disabled])"));
             if (page.equals("images") && !role.equals("viewer")) {
                 offered.removeAll(List.of("Run", "Delete")); // of the images that tests share
             }
-            offered.removeIf(text -> hasBackups && text.equals("Protect")); // a second backup
+            // Those of a second backup.
+            offered.removeIf(text -> hasBackups && text.equals("Protect"));
+            offered.removeIf(text -> hasBackups && text.equals("Delete") && page.equals("backups"));
             assertThat(offered)
                     .as("%s on the page '%s'", role, page)
                     .hasSameElementsAs(words(allowed));
@@ -349,10 +347,30 @@ class WebRolesTest extends OwnFoldersFixture {
                                     "127.0.0.1:%d/slow".formatted(registry.getLocalPort()))));
             visit("admin", "tasks", "pull");
             assertThat(shown("tbody tr:has(progress) .state")).containsExactly("running");
+            browser.awaitText("tbody", "doneschedule ");
             photograph("tasks");
         }
         visit("operator", "tasks", "snapshot");
         assertThat(shown("tbody .name > *")).containsExactly("snapshot", "web", "create", "web");
+    }
+
+    /** The page holds the response back until the user is in another VM's shell. */
+    private void lateResult_leavesTheShellAlone() throws Exception {
+        visit("admin", "", "tied");
+        browser.value(
+                """
+                (real => window.fetch = (path, options) => real(path, options).then(response =>
+                  path.startsWith('/v1/vms?wait') ? new Promise(go => window.release = () => go(response)) : response))(fetch)
+                """);
+        browser.submit("Create VM", "Create", "name", "late", "memory", "128M");
+        browser.press("Close");
+        visit("admin", "vm/web/shell", "# ");
+        browser.await("!!window.release");
+        browser.value("release()");
+        browser.awaitText("#messages", "Created and started VM 'late'. Open");
+        browser.type("touch /typed; echo $((6 * 7))");
+        browser.awaitText("#shell .xterm-rows", "42");
+        assertThat(exec("ls /")).contains("typed");
     }
 
     private void operatorTakesItApart() throws Exception {

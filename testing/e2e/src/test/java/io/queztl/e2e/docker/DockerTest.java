@@ -67,6 +67,30 @@ class DockerTest extends DockerFixture {
         assertThat(docker("", "ps", "--filter", "nonsense=1").err()).contains("nonsense");
     }
 
+    /** Busybox's cat holds the lock of its output pipe while sendfile waits for the terminal. */
+    @Test
+    void execAndCopy_workBesideALockedOutputPipe_andWithDash() throws Exception {
+        String script =
+                "exec 3<>/dev/ptmx; (while usleep 20000; do echo line; done >&3 & sleep 1; kill $!; : >/idle) &"
+                        + " cat <&3";
+        String libraries = Path.of("/lib/x86_64-linux-gnu").toRealPath() + ":/host:ro";
+        done("run", "-d", "--name", "locked", "-v", libraries, image, "sh", "-c", script);
+        done("exec", "locked", "sh", "-c", "until [ -e /idle ]; do usleep 20000; done");
+        assertThat(done("logs", "locked")).startsWith("line");
+
+        done("cp", "-L", "/bin/dash", "locked:/dash");
+        done(
+                "exec",
+                "locked",
+                "sh",
+                "-c",
+                "mkdir -p /lib /lib64; ln -s /host /lib/x86_64-linux-gnu; ln -s /host/ld-linux-x86-64.so.2 /lib64;"
+                        + " echo data >/file; ln -sf /dash /bin/sh");
+        done("cp", "locked:/file", folder.resolve("copied").toString());
+        assertThat(folder.resolve("copied")).hasContent("data\n");
+        done("rm", "-f", "locked");
+    }
+
     /** The answer to a request that the command line does not make. */
     private String get(String path) throws IOException {
         try (SocketChannel engine =

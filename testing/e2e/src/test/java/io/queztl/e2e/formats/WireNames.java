@@ -15,6 +15,7 @@ import io.queztl.api.control.VmStream;
 import io.queztl.api.migration.MigrationStatus;
 import io.queztl.api.spec.PlacementSpec;
 import io.queztl.api.spec.VmSpecJson;
+import io.queztl.api.task.TaskService;
 import io.queztl.base.Secret;
 import io.queztl.cluster.access.AccessPeer;
 import io.queztl.cluster.backup.BackupPeer;
@@ -96,6 +97,7 @@ final class WireNames {
                     NodeNetworks.class,
                     PeerService.class,
                     Replication.class,
+                    TaskService.class,
                     VmOwner.class);
 
     /** The previous release has this call, but sends it only to nodes that are older still. */

@@ -11,11 +11,12 @@ import tools.jackson.databind.JsonNode;
 final class Backup {
     final String name;
 
-    /** The id and name of its VM. */
+    /** The id of its VM, and the name that it had then. */
     final String id;
 
     final String vm;
     final Instant taken;
+    final boolean stopped;
 
     /** Empty if it was taken by hand. */
     final String schedule;
@@ -49,7 +50,8 @@ final class Backup {
     Backup(JsonNode listed, @Nullable Vm source, Instant begun, Instant instant) {
         name = listed.path("name").asString();
         id = listed.path("id").asString();
-        vm = listed.path("vm").asString("");
+        vm = listed.has("vm") ? name.replaceFirst("(-\\d+){3}$", "") : "";
+        stopped = listed.path("state").asString("").equals("stopped");
         taken = Instant.parse(listed.path("taken").asString());
         schedule = listed.path("schedule").asString("");
         this.source = source;

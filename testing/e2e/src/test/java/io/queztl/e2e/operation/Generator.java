@@ -34,6 +34,7 @@ import io.queztl.e2e.operation.VmSteps.Remove;
 import io.queztl.e2e.operation.VmSteps.Rename;
 import io.queztl.e2e.operation.VmSteps.Replace;
 import io.queztl.e2e.operation.VmSteps.Resume;
+import io.queztl.e2e.operation.VmSteps.RollBack;
 import io.queztl.e2e.operation.VmSteps.Run;
 import io.queztl.e2e.operation.VmSteps.Snapshot;
 import io.queztl.e2e.operation.VmSteps.Start;
@@ -59,6 +60,10 @@ final class Generator {
     private final SplittableRandom random;
     private final int hosts;
     private final boolean linux;
+
+    /** Whether it has rollbacks, second schedules, and names that pass from VM to VM at once. */
+    private final boolean identities;
+
     private final List<Place> places = new ArrayList<>(List.of(Place.values()));
 
     /** Each as often as its weight. */
@@ -72,6 +77,7 @@ final class Generator {
     private Generator(long seed) {
         random = new SplittableRandom(seed);
         hosts = seed % 4 == 0 ? 3 : 1;
+        identities = Math.floorMod(seed, 5) < 2;
         linux = chance(12);
         Collections.shuffle(places, random);
         places.subList(1 + random.nextInt(2), places.size()).clear();
@@ -102,9 +108,10 @@ final class Generator {
                     commands,
                     2,
                     () ->
-                            guess.snapshot && chance(60)
+                            !guess.saved.isEmpty() && chance(60)
                                     ? new Resume(name())
                                     : ofRunning(Snapshot::new));
+            commands.addAll(Collections.nCopies(identities ? 3 : 0, this::rollBack));
             maybe(commands, hosts == 1 ? 1 : 0, () -> ofRunning(vm -> new Migrate(vm, 1)));
             maybe(faults, 1, () -> new KillVm(vm()));
         }
@@ -176,6 +183,9 @@ final class Generator {
                 faulty = false;
                 continue;
             }
+            if (identities && !guess.vms.isEmpty() && chance(6)) {
+                reuseName();
+            }
             List<Step> steps =
                     new ArrayList<>(List.of(guess.vms.isEmpty() ? create() : pick(commands).get()));
             while (chance(30) && pick(commands).get() instanceof Step other && steps.size() < 4) {
@@ -199,6 +209,16 @@ final class Generator {
         for (Place place : places) {
             add(List.of(new Verify(place)));
             add(List.of(new Recover(place, false, false)));
+        }
+    }
+
+    /** Gives a VM another name, and a new VM its first one. */
+    private void reuseName() {
+        String vm = guess.vms.contains(guess.saved) ? guess.saved : vm();
+        add(List.of(new Rename(vm, freeName())));
+        add(List.of(new Create(vm, Vm.Kind.TINY, false, "", false)));
+        if (vm.equals(guess.saved)) {
+            add(List.of(new RollBack(vm)));
         }
     }
 
@@ -256,6 +276,12 @@ final class Generator {
         return new Create(name(), kind, chance(30), sharesWith, chance(40));
     }
 
+    private Step rollBack() {
+        return guess.saved.isEmpty()
+                ? ofRunning(Snapshot::new)
+                : new RollBack(chance(70) ? guess.saved : vm());
+    }
+
     private Step backUp() {
         return new BackUp(vm(), pick(places), chance(10));
     }
@@ -269,7 +295,12 @@ final class Generator {
         String vm = chance(15) ? Promise.ALL : vm();
         Place place = pick(places);
         int often = place == Place.VAULT ? 15 : 2; // restic takes seconds for a backup
-        return new Schedule(vm, place, chance(50) ? often : 3600, chance(15) ? Keep.ALL : keep());
+        return new Schedule(
+                vm,
+                place,
+                chance(50) ? often : 3600,
+                chance(15) ? Keep.ALL : keep(),
+                !identities || chance(40));
     }
 
     private Step ofBackup(BiFunction<String, Place, Step> step) {

@@ -31,7 +31,9 @@ final class Guess {
     /** The VMs that have backups, and where. */
     final List<Map.Entry<String, Place>> stored = new ArrayList<>();
 
-    boolean snapshot;
+    /** The name under which the newest snapshot was taken; empty if there is none. */
+    String saved = "";
+
     boolean schedule;
 
     /** Assumes that a step succeeds. */
@@ -49,9 +51,9 @@ final class Guess {
             case Stop(String vm) -> running.remove(vm);
             case Replace(String vm) -> running.remove(vm);
             case PowerCut _ -> running.clear();
-            case Snapshot _ -> snapshot = true;
+            case Snapshot(String vm) -> saved = vm;
             case BackUp(String vm, Place place, _) -> stored.add(Map.entry(vm, place));
-            case Schedule(String vm, Place place, _, _) -> {
+            case Schedule(String vm, Place place, _, _, _) -> {
                 schedule = true;
                 stored.add(
                         Map.entry(

@@ -7,6 +7,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SequencedMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
@@ -21,8 +22,8 @@ final class Model {
     /** By id, also the deleted ones. */
     final Map<String, Vm> vms = new LinkedHashMap<>();
 
-    /** The role that may use each snapshot. */
-    final SequencedMap<String, Role> snapshots = new LinkedHashMap<>();
+    /** The VM of each snapshot. */
+    final SequencedMap<String, Vm> snapshots = new LinkedHashMap<>();
 
     final List<Promise> promises = new ArrayList<>();
 
@@ -52,6 +53,15 @@ final class Model {
 
     @Nullable Vm named(String name) {
         return existing().stream().filter(vm -> vm.name.equals(name)).findFirst().orElse(null);
+    }
+
+    /** Returns a violation if a backup is not listed under its VM's name. */
+    Optional<Violation> compareOwner(JsonNode entry, @Nullable Vm owner) {
+        return owner != null
+                        && owner.fate == Vm.Fate.STAYS
+                        && !owner.names.contains(entry.path("vm").asString(""))
+                ? Optional.of(new Violation(Rule.WRONG_VM, "%s is of %s".formatted(entry, owner)))
+                : Optional.empty();
     }
 
     /** Adds a VM as a response describes it. */
@@ -109,7 +119,7 @@ final class Model {
             vm.name = entry.path("name").asString();
             vm.node = entry.path("node").asString("");
             vm.state = entry.path("state").asString();
-            vm.earlierNames.add(vm.name);
+
             if (complete) {
                 vm.isCalled(vm.name);
                 vm.fate = vm.fate == Vm.Fate.GONE ? Vm.Fate.MAY_GO : vm.fate;

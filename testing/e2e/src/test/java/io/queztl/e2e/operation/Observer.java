@@ -119,7 +119,15 @@ final class Observer {
             Set<String> missing = new TreeSet<>(model.snapshots.keySet());
             for (JsonNode snapshot : host.get("/v1/snapshots").body()) {
                 if (!snapshot.has("damaged")) {
-                    missing.remove(snapshot.path("name").asString(""));
+                    String name = snapshot.path("name").asString("");
+                    missing.remove(name);
+                    if (model.snapshots.get(name) instanceof Vm vm
+                            && listed.get(vm.id) instanceof JsonNode owner
+                            && !owner.path("name").equals(snapshot.path("vm"))) {
+                        found.add(
+                                new Violation(
+                                        Rule.WRONG_VM, "%s is of %s".formatted(snapshot, vm)));
+                    }
                 }
             }
             missing.forEach(name -> found.add(new Violation(Rule.SNAPSHOT_LOST, name)));
@@ -170,6 +178,11 @@ final class Observer {
             // A writer withdraws an attempt whose packs were deleted meanwhile.
             if (entry.has("taken") && (shelf.suspect || !entry.has("damaged"))) {
                 shelf.backups.computeIfAbsent(name, _ -> discovered(entry));
+            }
+            // A member learns of a rename on another a little later.
+            if (!site.isCluster() && site.isCalm() && entry.has("vm")) {
+                model.compareOwner(entry, model.vms.get(entry.path("id").asString()))
+                        .ifPresent(found::add);
             }
             if (entry.has("damaged") && !shelf.suspect) {
                 Rule rule = shelf.repaired ? Rule.DAMAGE_OUTDATED : Rule.BACKUP_DAMAGED;

@@ -7,13 +7,40 @@ import io.queztl.testkit.Soak;
 import io.queztl.testkit.random.Seeds;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Operates Queztl at random; docs/inside/operation.md describes the method and the properties. */
 class OperationTest {
+    /** A VM with a snapshot, a backup and two schedules passes its name on. */
+    static final Scenario REUSED_NAME =
+            Scenario.of(
+                    1,
+                    Stream.of(
+                                    new VmSteps.Create("db", Vm.Kind.TINY, false, "", false),
+                                    new VmSteps.Start("db"),
+                                    new VmSteps.Snapshot("db"),
+                                    new BackupSteps.BackUp("db", Place.NEAR, false),
+                                    new ScheduleSteps.Schedule(
+                                            "db", Place.NEAR, 3600, new Keep(24, 0), false),
+                                    new ScheduleSteps.Await(),
+                                    new ScheduleSteps.Schedule(
+                                            "db", Place.NEAR, 7200, new Keep(1, 0), false),
+                                    new VmSteps.Rename("db", "old"),
+                                    new VmSteps.Create("db", Vm.Kind.TINY, false, "", false),
+                                    new ScheduleSteps.Await(),
+                                    new BackupSteps.BackUp("db", Place.NEAR, false),
+                                    new VmSteps.RollBack("db"),
+                                    new VmSteps.RollBack("old"),
+                                    new BackupSteps.BackUp("old", Place.NEAR, false),
+                                    new BackupSteps.Recover(Place.NEAR, true, true))
+                            .map(step -> Map.<Integer, Step>entry(1, step))
+                            .toList());
+
     @BeforeAll
     static void requireSite() {
         Site.require();
@@ -34,6 +61,15 @@ class OperationTest {
                         assertThat(search.check(seeds[index]).performed())
                                 .as("the steps of seed %d", seeds[index])
                                 .hasSizeGreaterThan(20));
+    }
+
+    @Test
+    void reusedName_takesNothingOfItsFormerVm() throws Exception {
+        Search search = Search.ofCheckout();
+        Outcome outcome =
+                Driver.run(REUSED_NAME, _ -> search.launcher(), search.patience(), _ -> true);
+        assertThat(outcome.findings()).as(outcome.logs()).isEmpty();
+        assertThat(outcome.performed()).hasSameSizeAs(REUSED_NAME.actions());
     }
 
     /** Runs one seed after another. */

@@ -2,7 +2,6 @@ package io.queztl.e2e.operation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.api.access.Role;
 import io.queztl.e2e.operation.BackupSteps.Recover;
 import io.queztl.e2e.operation.BackupSteps.Verify;
 import io.queztl.e2e.operation.Faults.HostOff;
@@ -16,7 +15,6 @@ import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.PreviousRelease;
 import io.queztl.testkit.LongTest;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -33,8 +31,8 @@ class PreviousOperationTest {
                 List.of(
                         Map.entry(1, new Create("db", Vm.Kind.TINY, true, "", false)),
                         Map.entry(2, new Create("web", Vm.Kind.TINY, false, "", false)),
-                        Map.entry(2, new Schedule("db", Place.NEAR, 5, keep)),
-                        Map.entry(3, new Schedule(Promise.ALL, Place.FAR, 5, keep)),
+                        Map.entry(2, new Schedule("db", Place.NEAR, 5, keep, false)),
+                        Map.entry(3, new Schedule(Promise.ALL, Place.FAR, 5, keep, false)),
                         Map.entry(3, new Await()),
                         Map.entry(2, new Write("db")),
                         Map.entry(2, new Migrate("db", 3)),
@@ -46,17 +44,12 @@ class PreviousOperationTest {
                         Map.entry(2, new Verify(Place.FAR)),
                         Map.entry(2, new Recover(Place.FAR, true, false)),
                         Map.entry(2, new Await()));
-        List<Action> actions = new ArrayList<>();
-        for (Map.Entry<Integer, Step> step : steps) {
-            int number = actions.size() + 1;
-            actions.add(new Action(number, number, 0, step.getKey(), Role.ADMIN, step.getValue()));
-        }
-        Path checkout = PreviousRelease.checkout();
-        Launcher previous = new Launcher(checkout.resolve("queztl"), checkout + "/target/test-aot");
+
+        Launcher previous = previous();
         Search search = Search.ofCheckout();
         Outcome outcome =
                 Driver.run(
-                        new Scenario(0, 3, actions),
+                        Scenario.of(3, steps),
                         host -> host == 1 ? previous : search.launcher(),
                         search.patience(),
                         _ -> true);
@@ -67,5 +60,25 @@ class PreviousOperationTest {
                 .extracting(Outcome.Finding::violation)
                 .isEmpty();
         assertThat(outcome.performed()).hasSameSizeAs(steps);
+    }
+
+    @Test
+    void previousRelease_confusesVmsAndSchedules_whichTheModelFinds() throws Exception {
+        Site.require();
+        Launcher previous = previous();
+        Outcome outcome =
+                Driver.run(
+                        OperationTest.REUSED_NAME,
+                        _ -> previous,
+                        Search.ofCheckout().patience(),
+                        _ -> false);
+        assertThat(outcome.findings())
+                .containsKeys(
+                        Rule.WRONG_VM, Rule.SCHEDULE_LOST, Rule.BACKUP_LOST, Rule.RESTORED_RUNNING);
+    }
+
+    private static Launcher previous() throws Exception {
+        Path checkout = PreviousRelease.checkout();
+        return new Launcher(checkout.resolve("queztl"), checkout + "/target/test-aot");
     }
 }

@@ -5,13 +5,13 @@ import java.time.Duration;
 /**
  * A schedule that was set.
  *
- * @param name the VMs' name, or {@link #ALL}
- * @param id the VM that had the name then
+ * @param schedule its name
+ * @param id of its VM, or {@link #ALL}
  */
-record Promise(String name, String id, Place place, Duration every, Shelf.Retention retention) {
+record Promise(String schedule, String id, Place place, Duration every, Shelf.Retention retention) {
     static final String ALL = "*";
 
     boolean covers(Vm vm) {
-        return name.equals(ALL) || name.equals(vm.name) || id.equals(vm.id);
+        return id.equals(ALL) || id.equals(vm.id);
     }
 }

@@ -2,6 +2,8 @@ package io.queztl.e2e.operation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.ArrayList;
+import java.util.List;
 import tools.jackson.databind.JsonNode;
 
 /** The outcome of a request, with HTTP's status. */
@@ -35,6 +37,18 @@ record Reply(int status, JsonNode body) {
     Reply require() {
         assertThat(ok()).as(toString()).isTrue();
         return this;
+    }
+
+    /** Returns whether an ended task's state and warnings fit its result. 0.5.0 has no summary. */
+    boolean isTruthful() {
+        if (!body.has("summary")) {
+            return true;
+        }
+        List<String> undone = new ArrayList<>(result().path("failed").propertyNames());
+        undone.addAll(result().path("left").propertyNames());
+        boolean done = body.path("state").asString("").equals("done");
+        return done == (undone.isEmpty() && !body.hasNonNull("problem"))
+                && undone.stream().allMatch(body.path("warnings").toString()::contains);
     }
 
     /** Returns the result of a task, or else the body. */

@@ -61,9 +61,15 @@ final class Restoration {
         for (Backup backup : backups.stream().sorted(age.reversed()).toList()) {
             if (compare(backup, backup.vm, false, restored) instanceof Vm vm
                     && start
-                    && session.isUndisturbed(place)
-                    && vm.isStopped()) {
-                model.violated(Rule.RESTORE_REFUSED, "%s is not started", vm);
+                    && session.isUndisturbed(place)) {
+                boolean wanted = !backup.stopped || backups.size() == 1;
+                if (wanted == vm.isStopped()) {
+                    model.violated(
+                            wanted ? Rule.RESTORE_REFUSED : Rule.RESTORED_RUNNING,
+                            "%s is %s",
+                            vm,
+                            vm.state);
+                }
             }
         }
     }
@@ -158,7 +164,8 @@ final class Restoration {
     private void compareNames(Backup backup, Vm vm, String devices, boolean copy) {
         int port = port(backup);
         boolean published = port != 0 && devices.contains(":" + port);
-        boolean aliased = devices.contains(Vms.alias(port));
+        boolean aliased =
+                devices.contains(Vms.alias(port)) && devices.contains("\"" + Vms.NETWORK + "\"");
         vm.port = published ? port : 0;
         // Whether the original exists can change meanwhile.
         boolean known = vm.name.equals(backup.vm) || (session.alone && session.calm);
@@ -166,7 +173,7 @@ final class Restoration {
             model.violated(
                     Rule.RESTORED_NAMES,
                     copy
-                            ? "the copy %s has its original's port or alias"
+                            ? "the copy %s has its original's port or network"
                             : "%s lacks its port or alias",
                     vm);
         }

@@ -9,6 +9,8 @@ enum Rule {
     /** A volume lacks what was last written to it. */
     DATA_LOST,
     SNAPSHOT_LOST,
+    /** A snapshot, backup or schedule is taken for another VM's, or no longer for its own VM's. */
+    WRONG_VM,
     /** A backup is gone that no command and no stated retention removes. */
     BACKUP_LOST,
     /** A backup is reported as damaged while its storage is well. */
@@ -22,6 +24,8 @@ enum Rule {
     RESTORED_DATA,
     RESTORED_SHARING,
     RESTORED_NAMES,
+    /** The restore of a set has started a VM that was stopped. */
+    RESTORED_RUNNING,
     /** A schedule that was set is not listed for its VM. */
     SCHEDULE_LOST,
     /** A schedule takes no backup, and shows no problem. */
@@ -30,6 +34,8 @@ enum Rule {
     SCHEDULE_UNTRUE,
     /** A schedule keeps failing after the faults have ended. */
     SCHEDULE_STUCK,
+    /** A task is "done" although it has left something, or has no warning of that. */
+    TASK_UNTRUE,
     RUNS_TWICE,
     /** A request has succeeded that needs a higher role. */
     RIGHTS,

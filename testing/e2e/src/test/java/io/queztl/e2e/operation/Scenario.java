@@ -1,7 +1,10 @@
 package io.queztl.e2e.operation;
 
+import io.queztl.api.access.Role;
+import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
@@ -9,6 +12,16 @@ import java.util.stream.Stream;
 
 /** What a run does. */
 record Scenario(long seed, int hosts, List<Action> actions) {
+    /** Returns one in which an admin takes steps one after the other, each on a host. */
+    static Scenario of(int hosts, List<Map.Entry<Integer, Step>> steps) {
+        List<Action> actions = new ArrayList<>();
+        for (Map.Entry<Integer, Step> step : steps) {
+            int number = actions.size() + 1;
+            actions.add(new Action(number, number, 0, step.getKey(), Role.ADMIN, step.getValue()));
+        }
+        return new Scenario(0, hosts, actions);
+    }
+
     Scenario with(List<Action> other) {
         return new Scenario(seed, hosts, other);
     }

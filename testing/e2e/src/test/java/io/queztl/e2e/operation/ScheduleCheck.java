@@ -47,6 +47,9 @@ final class ScheduleCheck {
                 open.keySet().stream().map(duty -> duty.promise().place()).distinct().toList()) {
             session.observer.place(place);
         }
+        if (session.calm) {
+            listed.body().forEach(this::requireCovered);
+        }
         for (Duty duty : List.copyOf(open.keySet())) {
             open.compute(duty, (_, _) -> judge(duty, listed.body()));
         }
@@ -57,6 +60,18 @@ final class ScheduleCheck {
                                 .allMatch(each -> each.rule() == Rule.SCHEDULE_LOST));
     }
 
+    /** Only a VM from a backup may take over the schedule of another. */
+    private void requireCovered(JsonNode entry) {
+        for (Promise promise : session.model.promises) {
+            if (promise.schedule().equals(entry.path("schedule").asString(""))
+                    && session.model.vms.get(entry.path("id").asString()) instanceof Vm vm
+                    && vm.original
+                    && !promise.covers(vm)) {
+                session.model.violated(Rule.WRONG_VM, "%s was not set for %s", entry, vm);
+            }
+        }
+    }
+
     private @Nullable Violation judge(Duty duty, JsonNode listed) {
         Promise promise = duty.promise();
         String what = "the schedule of %s to %s".formatted(duty.vm(), promise.place());
@@ -64,6 +79,7 @@ final class ScheduleCheck {
         for (JsonNode entry : listed) {
             if (entry.path("id").asString().equals(duty.vm().id)
                     && entry.path("place").asString().equals(session.location(promise.place()))
+                    && entry.path("schedule").asString("").equals(promise.schedule())
                     && entry.path("everySeconds").asLong() == promise.every().toSeconds()) {
                 if (!(judgeEntry(duty, entry) instanceof Rule rule)) {
                     return null;
@@ -81,7 +97,8 @@ final class ScheduleCheck {
         Place place = duty.promise().place();
         Duration every = duty.promise().every();
         Storage storage = session.site.storage(place);
-        if (entry.has("problem")) {
+        // A verification that has failed is retried only slowly.
+        if (entry.has("problem") && !entry.path("problem").asString().startsWith("cannot verify")) {
             // After a failure, a long interval is retried only within minutes.
             boolean excused = !session.calm || !storage.isWell() || every.compareTo(BACKUP) > 0;
             return excused ? null : Rule.SCHEDULE_STUCK;

@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 
@@ -17,8 +18,10 @@ final class ScheduleSteps {
      * Sets a schedule.
      *
      * @param vm a name, or {@link Promise#ALL}
+     * @param replace else it is one more
      */
-    record Schedule(String vm, Place place, int everySeconds, Keep keep) implements Step {
+    record Schedule(String vm, Place place, int everySeconds, Keep keep, boolean replace)
+            implements Step {
         @Override
         public void run(Session session) throws IOException, InterruptedException {
             Map<String, Object> body = new TreeMap<>(Map.of("everySeconds", everySeconds));
@@ -26,56 +29,69 @@ final class ScheduleSteps {
             if (!keep.equals(Keep.ALL)) {
                 body.put("keep", keep);
             }
+            if (replace) {
+                body.put("replace", true);
+            }
             if (vm.equals(Promise.ALL)) {
                 body.put("all", true);
-                promise(session, vm, session.ask(Role.ADMIN, "POST", "/v1/backup-schedules", body));
+                set(session, vm, body);
             } else if (session.model.named(vm) instanceof Vm found) {
-                promise(session, found.id, session.ask(Role.ADMIN, "PUT", path(vm), body));
+                body.put("vms", List.of(found.id));
+                set(session, found.id, body);
             }
         }
 
-        private void promise(Session session, String id, Reply reply) {
-            if (!session.may(Role.ADMIN)) {
+        private void set(Session session, String id, Object body)
+                throws IOException, InterruptedException {
+            Shelf shelf = session.model.shelf(place);
+            Set<String> older = replace ? Set.of() : Set.copyOf(shelf.backups.keySet());
+            Reply reply = session.ask(Role.ADMIN, "POST", "/v1/backup-schedules", body);
+            if (!session.may(Role.ADMIN) || (reply.isFinal() && !reply.ok())) {
                 return;
             }
-            end(session, each -> each.place() == place, vm, id, reply);
-            Shelf shelf = session.model.shelf(place);
-            Shelf.Retention retention = new Shelf.Retention(each -> selects(each, id), keep, null);
+            String name = reply.text("name");
+            if (replace) {
+                end(
+                        session,
+                        each ->
+                                reply.ok()
+                                        ? each.schedule().equals(name)
+                                        : each.place() == place && mayBeFor(session, each, id),
+                        reply.ok());
+            }
+            Predicate<Backup> own =
+                    each ->
+                            !older.contains(each.name)
+                                    && (reply.ok()
+                                            ? each.schedule.equals(name)
+                                            : !each.schedule.isEmpty());
+            Shelf.Retention retention = new Shelf.Retention(own, keep, null);
             shelf.retentions.add(retention);
             shelf.used |= reply.ok();
-            // Nodes that cannot exchange their schedules later order the changes by their dates.
-            if (reply.ok() && (!session.site.isCluster() || hasRightClocks(session))) {
+            if (reply.ok()) {
                 session.model.promises.add(
-                        new Promise(vm, id, place, Duration.ofSeconds(everySeconds), retention));
+                        new Promise(name, id, place, Duration.ofSeconds(everySeconds), retention));
             }
         }
-
-        private boolean selects(Backup backup, String id) {
-            return vm.equals(Promise.ALL)
-                    || backup.id.equals(id)
-                    || backup.vm.equals(vm)
-                    || (backup.source instanceof Vm source && source.earlierNames.contains(vm));
-        }
     }
 
-    private static boolean hasRightClocks(Session session) {
-        return session.site.hosts.stream().allMatch(host -> host.clockError().isZero());
+    /** The schedule of a deleted VM goes by that VM's name, or has passed to a restored VM. */
+    private static boolean mayBeFor(Session session, Promise promise, String id) {
+        return promise.id().equals(id)
+                || (session.model.vms.get(promise.id()) instanceof Vm vm
+                        && (vm.fate != Vm.Fate.STAYS || !session.calm));
     }
 
-    private static String path(String vm) {
-        return "/v1/vms/" + vm + "/backup-schedule";
-    }
-
-    /** Forgets the schedules that a request may have replaced or removed. */
-    private static void end(
-            Session session, Predicate<Promise> among, String name, String id, Reply reply) {
+    /**
+     * Forgets the schedules that a request may have replaced or removed.
+     *
+     * @param certain it has, so their retentions end
+     */
+    private static void end(Session session, Predicate<Promise> ended, boolean certain) {
         for (Promise each : List.copyOf(session.model.promises)) {
-            if (among.test(each) && (each.name().equals(name) || each.id().equals(id))) {
+            if (ended.test(each)) {
                 session.model.promises.remove(each);
-                if (reply.ok()
-                        && session.calm
-                        && each.name().equals(name)
-                        && each.id().equals(id)) {
+                if (certain && session.calm) {
                     each.retention().until = Instant.now().plus(Shelf.TURN);
                 }
             }
@@ -86,9 +102,11 @@ final class ScheduleSteps {
     record Unschedule(String vm) implements Step.OfVm {
         @Override
         public void run(Session session, Vm found) throws IOException, InterruptedException {
-            Reply reply = session.ask(Role.ADMIN, "DELETE", path(vm), null);
+            Reply reply =
+                    session.ask(Role.ADMIN, "DELETE", found.path() + "/backup-schedule", null);
             if (session.may(Role.ADMIN)) {
-                end(session, _ -> true, vm, found.id, reply);
+                end(session, each -> each.id().equals(found.id), reply.ok());
+                end(session, each -> mayBeFor(session, each, found.id), false);
             }
         }
     }

@@ -180,6 +180,8 @@ final class Session {
             model.violated(Rule.HANG, "%s: %s", what, reply.body());
         } else if (reply.status() == Reply.BUG) {
             model.violated(Rule.INTERNAL_ERROR, "%s: %s", what, reply);
+        } else if (reply.ok() && !reply.isTruthful()) {
+            model.violated(Rule.TASK_UNTRUE, "%s: %s", what, reply.body());
         }
         return reply;
     }

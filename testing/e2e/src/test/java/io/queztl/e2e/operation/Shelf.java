@@ -90,19 +90,21 @@ final class Shelf {
     }
 
     private boolean mayGo(Backup backup, Instant latest) {
-        List<Instant> others =
-                backups.values().stream()
-                        .filter(each -> each.id.equals(backup.id))
-                        .map(each -> each.taken)
-                        .toList();
         Predicate<Retention> expires =
                 each ->
                         each.applies.test(backup)
                                 && !each.keep.keeps(
                                         backup.taken,
-                                        others,
+                                        rivals(backup, each),
                                         Objects.requireNonNullElse(each.date, latest));
         return !backup.protectedByUser && (backup.doomed || retentions.stream().anyMatch(expires));
+    }
+
+    private List<Instant> rivals(Backup backup, Retention retention) {
+        return backups.values().stream()
+                .filter(each -> each.id.equals(backup.id) && retention.applies.test(each))
+                .map(each -> each.taken)
+                .toList();
     }
 
     /** Accepts a listing that was requested at some time. */

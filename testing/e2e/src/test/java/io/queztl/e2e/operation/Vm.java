@@ -21,9 +21,6 @@ final class Vm {
     /** The names that it may have now. */
     final Set<String> names = new TreeSet<>();
 
-    /** The names that it may ever have had. */
-    final Set<String> earlierNames = new TreeSet<>();
-
     /** As it was listed last. */
     String name;
 
@@ -32,6 +29,9 @@ final class Vm {
 
     /** Whether only an admin may change it. */
     boolean reserved;
+
+    /** Whether it was created by a step, and so comes from no backup. */
+    boolean original;
 
     /** Its published port, which is also in its alias; 0 for neither. */
     int port;
@@ -67,7 +67,6 @@ final class Vm {
 
     void mayBeCalled(String other) {
         names.add(other);
-        earlierNames.add(other);
     }
 
     void isCalled(String other) {

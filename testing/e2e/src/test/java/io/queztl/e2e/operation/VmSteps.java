@@ -177,7 +177,7 @@ final class VmSteps {
             if (vm.isRunning()
                     && session.ask(vm.role(), "POST", vm.path() + "/snapshot", Map.of("name", name))
                             .ok()) {
-                session.model.snapshots.put(name, vm.role());
+                session.model.snapshots.put(name, vm);
             }
         }
     }
@@ -186,10 +186,34 @@ final class VmSteps {
     record Resume(String vm) implements Step {
         @Override
         public void run(Session session) throws IOException, InterruptedException {
-            if (session.model.snapshots.lastEntry() instanceof Map.Entry<String, Role> snapshot) {
+            if (session.model.snapshots.lastEntry() instanceof Map.Entry<String, Vm> snapshot) {
                 claim(session, vm);
                 String path = "/v1/snapshots/" + snapshot.getKey() + "/restore";
-                session.ask(snapshot.getValue(), "POST", path, Map.of("name", vm));
+                session.ask(snapshot.getValue().role(), "POST", path, Map.of("name", vm));
+            }
+        }
+    }
+
+    /** Rolls a VM back to the newest snapshot, which must be its own. */
+    record RollBack(String vm) implements Step.OfVm {
+        @Override
+        public void run(Session session, Vm vm) throws IOException, InterruptedException {
+            if (session.model.snapshots.lastEntry() instanceof Map.Entry<String, Vm> snapshot) {
+                Reply reply =
+                        session.ask(
+                                vm.role(),
+                                "POST",
+                                vm.path() + "/rollback",
+                                Map.of("snapshot", snapshot.getKey()));
+                boolean own = snapshot.getValue().id.equals(vm.id);
+                if (own ? reply.toString().contains("of another VM") : reply.ok()) {
+                    session.model.violated(
+                            Rule.WRONG_VM,
+                            "the rollback of %s to a snapshot of %s: %s",
+                            vm,
+                            snapshot.getValue(),
+                            reply);
+                }
             }
         }
     }

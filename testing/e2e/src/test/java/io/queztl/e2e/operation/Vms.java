@@ -71,6 +71,7 @@ final class Vms {
         Reply reply = session.ask(host, needed, "POST", "/v1/vms", body);
         if (reply.ok()) {
             Vm vm = session.model.add(reply.body(), kind);
+            vm.original = true;
             vm.reserved = needed == Role.ADMIN;
             vm.port = kind == Vm.Kind.LINUX ? 0 : port;
             volumes.forEach((tag, volume) -> vm.mounts.put(tag, new Vm.Mount(volume, Instant.MIN)));

@@ -77,6 +77,9 @@ class RestoredVmTest extends OwnFoldersFixture {
         shell("a", "echo second >/file");
         String id = field("a", "id");
         String port = field("a", "ports");
+        own.done("rename", "a", "b");
+        assertThat(own.done("snapshot", "ls")).containsPattern("s +b ");
+        own.done("rename", "b", "a");
 
         assertThat(own.done("restore", "s", "--into", "a")).isEqualTo("a\n");
 

@@ -5,17 +5,11 @@ import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.backup.BackupInfo;
 import io.queztl.api.backup.BackupPlace;
-import io.queztl.api.spec.ImageReference;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.e2e.daemon.RunningDaemon;
-import io.queztl.e2e.docker.ComposeFixture;
-import io.queztl.e2e.support.Tool;
-import io.queztl.guests.oci.ImageStore;
 import io.queztl.linux.DurableFiles;
 import io.queztl.testkit.LongTest;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -28,25 +22,6 @@ import org.junit.jupiter.api.Test;
 /** Backups of a busy database, and of much data. */
 @LongTest
 class BackupSoakTest extends BackupFixture {
-    private static final String SERVER =
-            "[ -e $PGDATA/PG_VERSION ] || { chown postgres $PGDATA; setpriv --reuid=postgres initdb -N; }; exec setpriv --reuid=postgres postgres -k /tmp";
-
-    private String postgresImage() throws Exception {
-        Path layer = ComposeFixture.debian();
-        String config =
-                """
-                {"os":"linux","architecture":"amd64","rootfs":{"type":"layers","diff_ids":["sha256:%.64s"]},
-                 "config":{"Env":["PATH=/usr/lib/postgresql/15/bin:/usr/bin","PGHOST=/tmp","PGUSER=postgres","PGDATA=/data"]}}
-                """
-                        .formatted(Tool.run("sha256sum", layer.toString()));
-        new ImageStore(CacheFolder.of(home), home, _ -> {})
-                .make(
-                        config.getBytes(StandardCharsets.UTF_8),
-                        List.of(layer),
-                        ImageReference.parse("localhost/db:1"));
-        return "localhost/db:1";
-    }
-
     private long query(String sql) throws IOException {
         return Long.parseLong(shell("db", "psql -Atc '%s'".formatted(sql)));
     }
@@ -72,10 +47,10 @@ class BackupSoakTest extends BackupFixture {
                 "data:/data",
                 "-v",
                 "tables:/tables",
-                postgresImage(),
+                PostgresImage.store(home),
                 "sh",
                 "-c",
-                SERVER);
+                PostgresImage.SERVER);
         awaitServer();
         shell(
                 "db",

@@ -95,10 +95,13 @@ class DiskVolumeTest extends ClusterFixture {
 
         Queztl.Result second = node(1).run("run", "-v", "data:/data:ro", image, "true");
         assertThat(second.status()).isNotZero();
-        assertThat(second.err()).contains("volumes/data/", "in use");
+        assertThat(second.err()).contains("disk volume 'data' is in use by VM 'db'");
         String fork = node(1).done("fork", "db").strip();
         assertThat(node(1).done("exec", fork, "sh", "-c", "echo fork >>/data/file; cat /data/file"))
                 .isEqualTo("stock\nfork\n");
+        node(1).done("update", fork, "--remove-volume", "/data");
+        node(1).done("update", fork, "--add-volume", fork + "-data:/again");
+        assertThat(node(1).done("exec", fork, "cat", "/again/file")).isEqualTo("stock\nfork\n");
         String snapshot = node(1).done("snapshot", "db", "of-db").strip();
         node(1).refused(
                         12,
