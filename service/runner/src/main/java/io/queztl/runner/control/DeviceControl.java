@@ -210,7 +210,7 @@ public final class DeviceControl {
                         vm.persist(ofDescription);
                     }
                 } else if (!removes) {
-                    vm.persist(spec ->
+                    vm.persistOrWarn(spec ->
                             spec.toBuilder()
                                     .devices(before.devices())
                                     .mounts(before.mounts())

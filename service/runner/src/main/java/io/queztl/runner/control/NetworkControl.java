@@ -40,10 +40,10 @@ final class NetworkControl {
             try {
                 Membership membership = Descriptions.membership(request);
                 address = vm.machine().networks().connect(membership).self().address();
-                vm.persist(spec -> spec.withNetwork(membership));
                 if (membership.settings() != null || endpoints().hasAddresses()) {
                     applied = endpoints().send(List.of(membership));
                 }
+                vm.persist(spec -> spec.withNetwork(membership));
             } catch (VmException e) {
                 throw new ControlException(e);
             }
@@ -83,8 +83,8 @@ final class NetworkControl {
             try {
                 boolean hadAddresses = endpoints().hasAddresses();
                 vm.machine().networks().disconnect(network);
-                vm.persist(spec -> spec.withoutNetwork(network));
                 applied = hadAddresses ? endpoints().send(List.of()) : null;
+                vm.persist(spec -> spec.withoutNetwork(network));
             } catch (VmException e) {
                 throw new ControlException(e);
             }

@@ -60,8 +60,8 @@ public final class ResourceControl {
             } catch (VmException e) {
                 throw new ControlException(e);
             }
-            vm.persist(spec -> spec.with(machine.limits()));
             showLimits();
+            vm.persist(spec -> spec.with(machine.limits()));
         }
         Limits now = machine.limits();
         return new Operation.LimitState(
@@ -101,7 +101,7 @@ public final class ResourceControl {
     public void recordRestoredSize(VmSpec saved) {
         long bytes = size().memoryBytes();
         if (bytes != saved.memoryBytes() && bytes >= VmConfig.LEAST_MEMORY) {
-            vm.persist(stored ->
+            vm.persistOrWarn(stored ->
                     stored.memoryBytes() == saved.memoryBytes()
                             ? stored.resized(null, bytes)
                             : stored);
@@ -175,8 +175,8 @@ public final class ResourceControl {
             hotplug.cpus(cpus, vm.agent());
         }
         if (cpus != null || memoryBytes != null) {
-            vm.persist(hotplug::withCurrentSize);
             showLimits();
+            vm.persist(hotplug::withCurrentSize);
         }
         return hotplug.state();
     }

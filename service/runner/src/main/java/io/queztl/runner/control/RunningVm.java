@@ -532,22 +532,41 @@ public final class RunningVm {
     /**
      * Applies a change to the stored spec of a persistent VM, for its next start. The running spec
      * is not written, since parts of it may apply to this run only.
+     *
+     * @throws ControlException if the change cannot be stored
      */
-    synchronized void persist(UnaryOperator<VmSpec> change) {
+    void persist(UnaryOperator<VmSpec> change) throws ControlException {
+        try {
+            store(change);
+        } catch (CommandException e) {
+            throw new ControlException(
+                    "the change lasts only until the VM stops: %s Check the data folder's disk, and repeat the change for the stopped VM."
+                            .formatted(e.getMessage()),
+                    e);
+        }
+    }
+
+    /** Like {@link #persist}, where no client waits for the result. */
+    void persistOrWarn(UnaryOperator<VmSpec> change) {
+        try {
+            store(change);
+        } catch (CommandException e) {
+            Objects.requireNonNull(lock)
+                    .vm()
+                    .warn(
+                            RunningVm.class,
+                            "cannot record a change",
+                            e,
+                            "its next start has other settings; check the data folder's disk");
+        }
+    }
+
+    private synchronized void store(UnaryOperator<VmSpec> change) {
         if (lock != null) {
             VmSpec stored = VmSpecJson.read(lock.vm().description(), home);
             VmSpec changed = change.apply(stored);
-            try {
-                if (!changed.equals(stored)) {
-                    Descriptions.write(lock, changed, home);
-                }
-            } catch (CommandException e) {
-                lock.vm()
-                        .warn(
-                                RunningVm.class,
-                                "cannot record a change",
-                                e,
-                                "its next start has the earlier settings; check the data folder's disk, and repeat the change");
+            if (!changed.equals(stored)) {
+                Descriptions.write(lock, changed, home);
             }
         }
     }
