@@ -62,12 +62,13 @@ public final class TestCeph implements AutoCloseable {
             mgr stats period = 1
             mgr tick period = 1
             mon tick interval = 1
-            osd data = %3$s/osd
-            osd objectstore = memstore
+            osd data = %3$s/osd$id
+            osd objectstore = %4$s
+            bluestore block size = 4294967296
             memstore device bytes = 2147483648
             osd class update on start = false
             osd crush update on start = false
-            osd pool default size = 1
+            osd pool default size = %5$d
             osd pool default pg autoscale mode = off
             osd op num shards = 2
             osd heartbeat interval = 1
@@ -75,7 +76,7 @@ public final class TestCeph implements AutoCloseable {
             public addr =
             log file = %3$s/mon.log
             [osd]
-            log file = %3$s/osd.log
+            log file = %3$s/osd$id.log
             [mgr]
             log file = %3$s/mgr.log
             """;
@@ -95,6 +96,16 @@ public final class TestCeph implements AutoCloseable {
 
     /** Starts Ceph with its files in a folder, which is created; returns when the pool works. */
     public static TestCeph start(Path folder) throws IOException, InterruptedException {
+        return start(folder, "memstore", 1);
+    }
+
+    /** Like {@link #start}, with Ceph's defaults instead: three copies, each in BlueStore. */
+    public static TestCeph startDurable(Path folder) throws IOException, InterruptedException {
+        return start(folder, "bluestore", 3);
+    }
+
+    private static TestCeph start(Path folder, String store, int osds)
+            throws IOException, InterruptedException {
         for (String program : List.of("ceph-mon", "ceph-osd", "ceph-mgr", "ceph", "rbd")) {
             Prerequisites.require(
                     Files.isExecutable(Path.of("/usr/bin", program)),
@@ -103,7 +114,7 @@ public final class TestCeph implements AutoCloseable {
         TestCeph ceph = new TestCeph(Files.createDirectories(folder).toAbsolutePath());
         Runtime.getRuntime().addShutdownHook(ceph.hook);
         try {
-            ceph.boot();
+            ceph.boot(store, osds);
         } catch (IOException | InterruptedException | RuntimeException e) {
             ceph.close();
             throw e;
@@ -111,46 +122,41 @@ public final class TestCeph implements AutoCloseable {
         return ceph;
     }
 
-    private void boot() throws IOException, InterruptedException {
+    private void boot(String store, int osds) throws IOException, InterruptedException {
         String fsid = UUID.randomUUID().toString();
         reservation.setReuseAddress(true);
         reservation.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
         String monitor = "[v2:127.0.0.1:%d]".formatted(reservation.getLocalPort());
-        Files.writeString(conf(), CONFIGURATION.formatted(fsid, monitor, folder));
+        Files.writeString(conf(), CONFIGURATION.formatted(fsid, monitor, folder, store, osds));
         Path all = folder.resolve("all.keyring");
-        Files.writeString(
-                all,
-                user("mon.", "mon", "allow *")
-                        + user("client.admin", "mon", "allow *", "osd", "allow *", "mgr", "allow *")
-                        + user("client." + USER, "mon", "profile rbd", "osd", "profile rbd")
-                        + user(
-                                "osd.0",
-                                "mon",
-                                "allow profile osd",
-                                "mgr",
-                                "allow profile osd",
-                                "osd",
-                                "allow *")
-                        + user("mgr.a", "mon", "allow profile mgr", "osd", "allow *"));
+        StringBuilder keys = new StringBuilder(user("mon.", "mon", "allow *"));
+        keys.append(user("client.admin", "mon", "allow *", "osd", "allow *", "mgr", "allow *"));
+        keys.append(user("client." + USER, "mon", "profile rbd", "osd", "profile rbd"));
+        keys.append(user("mgr.a", "mon", "allow profile mgr", "osd", "allow *"));
+        for (int id = 0; id < osds; id++) {
+            String profile = "allow profile osd";
+            keys.append(user("osd." + id, "mon", profile, "mgr", profile, "osd", "allow *"));
+        }
+        Files.writeString(all, keys);
         String map = folder.resolve("monmap").toString();
         run("monmaptool", "--create", "--fsid", fsid, "--addv", "a", monitor, map);
         run("ceph-mon", "--mkfs", "-i", "a", "--monmap", map, "--keyring", all.toString());
         daemon("mon", "a");
-        String osd = UUID.randomUUID().toString();
-        Files.createDirectories(folder.resolve("osd"));
-        run("ceph-osd", "-i", "0", "--mkfs", "--osd-uuid", osd, "--no-mon-config");
         // One process for all commands, since each start of Python takes a second.
-        Path commands = folder.resolve("commands");
-        Files.writeString(
-                commands,
-                """
-                osd create %s
-                osd crush add osd.0 1 root=default host=localhost
-                osd pool create %s 4
-                """
-                        .formatted(osd, POOL));
-        finish(process("ceph").redirectInput(commands.toFile()));
-        daemon("osd", "0");
+        StringBuilder commands = new StringBuilder();
+        for (int id = 0; id < osds; id++) {
+            String osd = UUID.randomUUID().toString();
+            Files.createDirectories(folder.resolve("osd" + id));
+            run("ceph-osd", "-i", "" + id, "--mkfs", "--osd-uuid", osd, "--no-mon-config");
+            commands.append("osd create %s\n".formatted(osd));
+            commands.append("osd crush add osd.%1$d 1 root=default host=h%1$d\n".formatted(id));
+        }
+        commands.append("osd pool create %s 4\n".formatted(POOL));
+        Path file = Files.writeString(folder.resolve("commands"), commands);
+        finish(process("ceph").redirectInput(file.toFile()));
+        for (int id = 0; id < osds; id++) {
+            daemon("osd", "" + id);
+        }
         run("rbd", "pool", "init", POOL);
     }
 
@@ -246,7 +252,8 @@ public final class TestCeph implements AutoCloseable {
 
     private void daemon(String type, String id) throws IOException {
         ProcessBuilder builder = process("ceph-" + type, "-f", "-i", id).redirectErrorStream(true);
-        daemons.put(type, builder.redirectOutput(folder.resolve(type + ".out").toFile()).start());
+        String name = daemons.containsKey(type) ? type + id : type;
+        daemons.put(name, builder.redirectOutput(folder.resolve(name + ".out").toFile()).start());
     }
 
     private String finish(ProcessBuilder builder) throws IOException, InterruptedException {

@@ -1,11 +1,13 @@
 package io.queztl.store.journal;
 
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.HostFile;
+import io.queztl.linux.LinuxException;
 import java.io.File;
 import java.io.FileInputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.RandomAccessFile;
+import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -16,6 +18,8 @@ import java.util.stream.Stream;
 public final class SegmentFiles implements Segments {
     private static final String PREFIX = "journal-";
     private static final int BYTES_PER_SPACE_CHECK = 1 << 20;
+    private static final int SMALL_SYNC_BYTES = 128 << 10;
+    private static final byte[] ZEROS = new byte[1 << 20];
 
     private final Path folder;
     private final long reserve;
@@ -69,7 +73,11 @@ public final class SegmentFiles implements Segments {
     public Output create(long number) throws IOException {
         requireRoom();
         DurableFiles.create(file(number), new byte[0]);
-        return new FileOutput(new RandomAccessFile(file(number).toFile(), "rw"));
+        try {
+            return new FileOutput(HostFile.open(file(number).toString(), false));
+        } catch (LinuxException e) {
+            throw new IOException(e.getMessage(), e);
+        }
     }
 
     @Override
@@ -82,13 +90,25 @@ public final class SegmentFiles implements Segments {
         Files.deleteIfExists(file(number));
     }
 
+    /** Runs calls of a {@link HostFile}. */
+    private static void checked(Runnable calls) throws IOException {
+        try {
+            calls.run();
+        } catch (LinuxException e) {
+            throw new IOException(e.getMessage(), e);
+        }
+    }
+
     private final class FileOutput implements Output {
-        private final RandomAccessFile file;
+        private final HostFile file;
         private long length;
         private long synced;
         private long checked;
 
-        FileOutput(RandomAccessFile file) {
+        /** The end of the zeros that follow the changes. */
+        private long prepared;
+
+        FileOutput(HostFile file) {
             this.file = file;
         }
 
@@ -98,13 +118,30 @@ public final class SegmentFiles implements Segments {
                 requireRoom();
                 checked = length;
             }
-            file.write(bytes);
+            checked(() -> writeAt(length, bytes));
             length += bytes.length;
         }
 
+        private void writeAt(long position, byte[] bytes) {
+            MemorySegment source = MemorySegment.ofArray(bytes);
+            for (long done = 0; done < bytes.length; ) {
+                done += file.writeCopy(position + done, source.asSlice(done));
+            }
+        }
+
+        /**
+         * Small syncs get zeros to overwrite. The file system then has no new size to commit, which
+         * halves their time.
+         */
         @Override
         public void sync() throws IOException {
-            file.getFD().sync();
+            checked(() -> {
+                if (length - synced < SMALL_SYNC_BYTES && prepared < length) {
+                    writeAt(length, ZEROS);
+                    prepared = length + ZEROS.length;
+                }
+                file.sync();
+            });
             synced = length;
         }
 
@@ -112,9 +149,7 @@ public final class SegmentFiles implements Segments {
         @Override
         public void close() throws IOException {
             try (file) {
-                if (file.length() > synced) {
-                    file.setLength(synced);
-                }
+                checked(() -> file.setLength(synced));
             }
         }
     }

@@ -16,7 +16,8 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Prints the rate of {@code pgbench} in a VM without {@code --ha}, with it, and with its disk in
- * Ceph. The VMs take turns, so that the host's load affects all alike.
+ * Ceph: in three durable copies, and in one that is only in memory. The VMs take turns, so that the
+ * host's load affects all alike.
  */
 @Soak
 @Tag("leases")
@@ -45,6 +46,11 @@ class FlushCostTest {
         rates.put(name, new ArrayList<>());
     }
 
+    private static void useStorage(FailingCluster cluster, TestCeph ceph) throws Exception {
+        String pool = "rbd:%s:id=%s:conf=%s".formatted(TestCeph.POOL, TestCeph.USER, ceph.conf());
+        cluster.api(1).cluster().configure("storage", pool);
+    }
+
     private double median(String name) {
         return rates.getOrDefault(name, List.of()).stream().sorted().toList().get(ROUNDS / 2);
     }
@@ -52,18 +58,16 @@ class FlushCostTest {
     @Test
     void pgbench() throws Exception {
         try (FailingCluster cluster = new FailingCluster();
-                TestCeph ceph = TestCeph.start(cluster.nodes.cephFolder())) {
+                TestCeph ceph = TestCeph.startDurable(cluster.nodes.cephFolder().resolve("a"));
+                TestCeph memory = TestCeph.start(cluster.nodes.cephFolder().resolve("b"))) {
             cluster.api(1).cluster().configure("checkpoint-interval", "15");
             String image = PostgresImage.store(cluster.nodes.home(1));
             start(cluster, image, "plain", "--ha=off");
             start(cluster, image, "mirrored", "--ha=on");
-            cluster.api(1)
-                    .cluster()
-                    .configure(
-                            "storage",
-                            "rbd:%s:id=%s:conf=%s"
-                                    .formatted(TestCeph.POOL, TestCeph.USER, ceph.conf()));
+            useStorage(cluster, ceph);
             start(cluster, image, "ceph", "--ha=on");
+            useStorage(cluster, memory);
+            start(cluster, image, "memory", "--ha=on");
             for (String name : rates.keySet()) {
                 await(name)
                         .until(() ->
@@ -83,10 +87,11 @@ class FlushCostTest {
                 }
             }
             System.out.printf(
-                    "transactions per second: %s%nwith --ha: %.2f times the rate without, and %.2f times that on Ceph%n",
+                    "transactions per second: %s%nwith --ha: %.2f times the rate without, %.2f times that on Ceph, and %.2f times that on Ceph in memory%n",
                     rates,
                     median("mirrored") / median("plain"),
-                    median("mirrored") / median("ceph"));
+                    median("mirrored") / median("ceph"),
+                    median("mirrored") / median("memory"));
             for (String name : rates.keySet()) {
                 cluster.api(1).remove(name, true);
             }
