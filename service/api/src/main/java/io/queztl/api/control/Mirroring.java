@@ -47,6 +47,7 @@ public final class Mirroring {
      *
      * @param writer the fingerprint of the process's key
      * @param needed false while the VM has no writable local disk
+     * @param requested the number up to which flushes have begun
      * @param acknowledged the number up to which flushes have completed
      * @param bytes the size of all changes so far
      * @param waiting whether a flush is waiting, and no holder that counts is current
@@ -55,6 +56,7 @@ public final class Mirroring {
             String writer,
             boolean needed,
             Counted counted,
+            long requested,
             long acknowledged,
             long bytes,
             boolean waiting,

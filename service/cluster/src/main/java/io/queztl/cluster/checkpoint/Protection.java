@@ -149,7 +149,12 @@ final class Protection implements Feed.Listener, AutoCloseable {
                         started,
                         interval.multipliedBy(LAG_INTERVALS));
         if (keeper != null) {
-            keeper.follow(new QuorumKeeper.Wishes(next, mayBeAlone(state)));
+            String target =
+                    state.vms().get(vm.id()) instanceof VmRecord record
+                                    && record.migration() instanceof VmRecord.Migration migration
+                            ? migration.target()
+                            : null;
+            keeper.follow(new QuorumKeeper.Wishes(next, mayBeAlone(state), target));
         }
         return next;
     }

@@ -47,6 +47,9 @@ final class QuorumKeeper implements AutoCloseable {
     /** A holder that is not current for this long leaves the quorum; a wait is reported. */
     private static final Duration PASSING = Duration.ofSeconds(3);
 
+    /** A flush that takes this long brings the target of a migration back into the quorum. */
+    private static final Duration STALL = Duration.ofSeconds(1);
+
     /** A journal of this size is replaced by a checkpoint before its time. */
     private static final long JOURNAL_BYTES = 256 << 20;
 
@@ -62,6 +65,7 @@ final class QuorumKeeper implements AutoCloseable {
     private final Map<String, Long> rested = new ConcurrentHashMap<>();
 
     // Only the thread uses these.
+    private final TargetExclusion targetExclusion;
     private @Nullable Status status;
     private @Nullable Long stoppedSince;
     private long served = System.nanoTime();
@@ -71,7 +75,7 @@ final class QuorumKeeper implements AutoCloseable {
     private final Map<String, Long> sessions = new HashMap<>();
 
     /** See {@link HolderPlan} and {@link QuorumPlan#mayBeAlone}. */
-    record Wishes(Holders holders, boolean mayBeAlone) {}
+    record Wishes(Holders holders, boolean mayBeAlone, @Nullable String migrationTarget) {}
 
     /**
      * What users see.
@@ -90,6 +94,7 @@ final class QuorumKeeper implements AutoCloseable {
         this.cluster = cluster;
         this.vm = vm;
         this.checkpointNow = checkpointNow;
+        targetExclusion = new TargetExclusion(cluster.scaled(STALL));
         Thread.ofPlatform()
                 .daemon()
                 .name("queztl-checkpoint")
@@ -180,9 +185,13 @@ final class QuorumKeeper implements AutoCloseable {
                         && before != null
                         && before.writer().equals(quorum.writer())
                         && quorum.epoch() >= state.failovers().since(vm);
-        // A migration's target was a holder. While the quorum has it, its failure needs the user.
         Set<String> wanted = new HashSet<>(now.holders().all());
         wanted.remove(cluster.self());
+        if (now.migrationTarget() instanceof String target
+                && before != null
+                && targetExclusion.holds(target, wanted, before, System.nanoTime())) {
+            wanted.remove(target);
+        }
         QuorumPlan plan = new QuorumPlan(wanted, lost(), now.mayBeAlone());
         Operation.Mirror request =
                 !state.supports(Quorum.VERSION)
@@ -220,11 +229,12 @@ final class QuorumKeeper implements AutoCloseable {
             commit(record, quorum, after.writer(), next);
             return soon();
         }
-        boolean settled =
+        boolean complete =
                 after.counted().alone()
                         ? now.mayBeAlone()
                         : after.holders().stream().allMatch(Progress::current)
                                 && quorum.isLossless();
+        boolean settled = complete && now.migrationTarget() == null;
         delay = settled ? FIRST_MILLIS : delay;
         return settled ? SETTLED_MILLIS : soon();
     }

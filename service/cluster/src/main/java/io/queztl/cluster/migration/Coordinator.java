@@ -26,6 +26,7 @@ import io.queztl.cluster.network.VmNetworking;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.MigrationChange;
 import io.queztl.cluster.state.PlacementRules;
+import io.queztl.cluster.state.Quorum;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.cluster.view.VmOwner;
 import io.queztl.linux.Log;
@@ -62,6 +63,9 @@ final class Coordinator {
 
     /** How long the caller waits for the source's copy to be resumed or deleted. */
     private static final Duration FOLLOW_LIMIT = Duration.ofSeconds(2);
+
+    /** How long the target may take to leave the VM's quorum. */
+    private static final Duration QUORUM_LIMIT = Duration.ofSeconds(3);
 
     private final Cluster cluster;
     private final Reconciler reconciler;
@@ -260,6 +264,7 @@ final class Coordinator {
         List<String> volumes = plan.folderVolumes();
         int port = peer.receive(migration, ticket, plan.paths(destination));
         reach("daemon-prepared");
+        awaitQuorumWithoutTarget();
         String host =
                 NodeAddress.resolveForRunner(
                         cluster.store().current().member(target).address().host());
@@ -283,6 +288,22 @@ final class Coordinator {
             now = endpoint.status(vm.id(), migration.id());
         }
         status = now;
+    }
+
+    /**
+     * A failover needs each node of the VM's quorum, so the target should have left that before it
+     * gets the VM. It stays if no other holder is current.
+     */
+    private void awaitQuorumWithoutTarget() throws InterruptedException {
+        long end = System.nanoTime() + cluster.scaled(QUORUM_LIMIT).toNanos();
+        ClusterState state = cluster.store().current();
+        while (state.checkpoints().quorum(vm.id()) instanceof Quorum quorum
+                && quorum.nodes().contains(target)
+                && quorum.nodes().stream()
+                        .anyMatch(node -> !node.equals(target) && !node.equals(cluster.self()))
+                && end - System.nanoTime() > 0) {
+            state = cluster.store().await(state.index(), Duration.ofMillis(RETRY_MILLIS));
+        }
     }
 
     private synchronized void release(Migration migration) throws InterruptedIOException {

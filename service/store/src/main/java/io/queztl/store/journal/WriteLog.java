@@ -198,6 +198,7 @@ public final class WriteLog {
                 writer,
                 needed,
                 counted,
+                requested,
                 acknowledged,
                 bytes,
                 requested > acknowledged && !served,

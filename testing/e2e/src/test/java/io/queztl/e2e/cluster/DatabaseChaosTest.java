@@ -49,7 +49,9 @@ class DatabaseChaosTest {
         /** A power cut while only one holder takes the writes. */
         FULL_HOLDER,
         SOURCE_OF_A_MIGRATION,
-        TARGET_OF_A_MIGRATION
+        TARGET_OF_A_MIGRATION,
+        /** A power cut of a migration's target, just after it has received the guest. */
+        HAND_OVER
     }
 
     private final Random random = new Random(Seeds.seed("DatabaseChaosTest"));
@@ -68,6 +70,9 @@ class DatabaseChaosTest {
             client.close();
         } finally {
             for (Path mount : mounts) {
+                // As evidence.
+                String copy = "cp -r \"$0\"/vms/.logs \"$0\"-logs || true";
+                Tool.run("sh", "-c", copy, mount.toString());
                 Tool.run("umount", "--lazy", mount.toString());
             }
         }
@@ -140,7 +145,7 @@ class DatabaseChaosTest {
             resize(other, store.getTotalSpace() - store.getUsableSpace() + (64 << 20) + "");
             until("the full holder", () -> status(host).problem() != null);
             awaitRows();
-        } else if (fault == Fault.SOURCE_OF_A_MIGRATION || fault == Fault.TARGET_OF_A_MIGRATION) {
+        } else if (fault != Fault.POWER_CUT && fault != Fault.PARTITION) {
             migration =
                     hosts.on(6 - host - other)
                             .builder("migrate", VM, "n" + other)
@@ -153,15 +158,19 @@ class DatabaseChaosTest {
                     () ->
                             !started.isAlive()
                                     || VmStore.of(hosts.home(other)).find(VM) instanceof StoredVm vm
-                                            && vm.running());
+                                            && vm.running()
+                                            && (fault != Fault.HAND_OVER || vm.isHere()));
         }
         long end =
                 System.nanoTime()
                         + TimeUnit.MILLISECONDS.toNanos(
-                                random.nextInt(migration == null ? 1000 : 8000));
+                                random.nextInt(
+                                        fault == Fault.HAND_OVER
+                                                ? 200
+                                                : migration == null ? 1000 : 8000));
         until("the time of the fault", () -> System.nanoTime() - end > 0);
 
-        failed = fault == Fault.TARGET_OF_A_MIGRATION ? other : host;
+        failed = fault == Fault.TARGET_OF_A_MIGRATION || fault == Fault.HAND_OVER ? other : host;
         long begun = System.nanoTime();
         if (fault == Fault.PARTITION) {
             hosts.connect(failed, false);
