@@ -12,6 +12,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.linux.Reasons;
+import io.queztl.store.checkpoint.CheckpointStatus;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
@@ -63,6 +64,7 @@ final class VmUpdater {
         if (stored != null && change.ha() != null) {
             endFailover(stored, change.ha());
         }
+        Object before = stored == null ? null : stored.definitionRevision();
         if (stored != null && change.changesDevices()) {
             new DeviceChanger(node, stored).apply(change);
         }
@@ -78,6 +80,9 @@ final class VmUpdater {
         }
         if (stored != null && restart != null) {
             store.change(stored, metadata -> metadata.with(restart));
+        }
+        if (stored != null && !stored.definitionRevision().equals(before)) {
+            CheckpointStatus.awaitNext(stored);
         }
         if (name == null) {
             return key;

@@ -114,8 +114,8 @@ final class Protection implements Feed.Listener, AutoCloseable {
         if (!vm.running()) {
             feeds.values().forEach(Feed::disconnect);
         }
-        // A stop is followed by a last checkpoint at once.
-        Object now = List.of(vm.running(), interval(state));
+        // A stop, or a change of its settings, is followed by a checkpoint at once.
+        Object now = List.of(vm.running(), interval(state), vm.definitionRevision());
         if (!now.equals(phase)) {
             phase = now;
             phaseBegan = Instant.now();

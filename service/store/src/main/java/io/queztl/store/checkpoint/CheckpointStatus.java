@@ -11,6 +11,8 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,6 +29,8 @@ public record CheckpointStatus(
         @Nullable String problem,
         boolean synchronous) {
     private static final String FILE = ".checkpoint.json";
+    private static final Duration NEXT_LIMIT = Duration.ofSeconds(10);
+    private static final Duration POLL = Duration.ofMillis(50);
 
     /** Returns the status of a VM; null if it has none. */
     public static @Nullable CheckpointStatus read(StoredVm vm) {
@@ -34,6 +38,31 @@ public record CheckpointStatus(
             return VmFile.read(vm.folder().resolve(FILE), CheckpointStatus.class);
         } catch (IOException e) {
             return null; // the daemon writes it again
+        }
+    }
+
+    /**
+     * Waits until the holders have a VM's present settings, which travel only in checkpoints, and
+     * warns if they do not get them. It returns at once unless the VM's flushes wait for them, too.
+     */
+    public static void awaitNext(StoredVm vm) {
+        Instant changed = Instant.now();
+        long end = System.nanoTime() + NEXT_LIMIT.toNanos();
+        while (info(vm) instanceof CheckpointInfo now
+                && now.synchronous()
+                && now.taken() instanceof String taken
+                && Instant.parse(taken).isBefore(changed)) {
+            if (end - System.nanoTime() < 0 || Thread.currentThread().isInterrupted()) {
+                vm.warn(
+                        CheckpointStatus.class,
+                        "the change has not reached all of its other nodes",
+                        new TimeoutException(
+                                Objects.requireNonNullElse(
+                                        now.problem(), "no checkpoint has completed")),
+                        "until it has, a failover may undo it; see 'queztl inspect'");
+                return;
+            }
+            LockSupport.parkNanos(POLL.toNanos());
         }
     }
 

@@ -115,9 +115,17 @@ public record StoredVm(String id, @Nullable String name, Path folder) implements
      * stat.
      */
     public Object revision() {
+        return revision(folder.resolve(METADATA));
+    }
+
+    /** Like {@link #revision()}, but it also changes with the description. */
+    public Object definitionRevision() {
+        return List.of(revision(), revision(description()));
+    }
+
+    private static Object revision(Path path) {
         try {
-            BasicFileAttributes file =
-                    Files.readAttributes(folder.resolve(METADATA), BasicFileAttributes.class);
+            BasicFileAttributes file = Files.readAttributes(path, BasicFileAttributes.class);
             return List.of(
                     Objects.requireNonNullElse(file.fileKey(), ""),
                     file.lastModifiedTime(),

@@ -197,7 +197,6 @@ class FailoverTest {
     @ThroughLauncher
     void frozenNode_losesItsVmToAnother_andSetsItsDiskAside() throws Exception {
         int port = Ports.reserve();
-        cluster.on(other).done("update", DB, "-p", port + ":7");
         String id = cluster.info(own, DB).id();
         ProcessHandle old = cluster.runner(own, DB);
         cluster.awaitCheckpoint(own, DB);
@@ -211,6 +210,7 @@ class FailoverTest {
                                 DeviceSet.NONE.withDisks(plugged + ",format=raw,serial=hot")));
         db.shell(own, "echo plugged | busybox dd of=%s conv=fsync".formatted(EXPORT));
         db.append(own, "kept");
+        cluster.on(other).done("update", DB, "-p", port + ":7");
         cluster.freeze(own);
         long begun = System.nanoTime();
         int node = cluster.awaitRunning(DB, other, third);
