@@ -121,7 +121,9 @@ accept() {
 from_apt() {
     say "looking for $apt_package in apt's package lists."
     mkdir -p "$downloads/lists/partial" "$downloads/cache/archives/partial"
-    set -- -q -o "Dir::State::lists=$downloads/lists" -o "Dir::Cache=$downloads/cache" \
+    # As root, the host's hooks would clean the host's cache.
+    printf '#clear APT::Update::%s;\n' Pre-Invoke Post-Invoke Post-Invoke-Success >"$downloads/hooks.conf"
+    set -- -q -c "$downloads/hooks.conf" -o "Dir::State::lists=$downloads/lists" -o "Dir::Cache=$downloads/cache" \
         -o Dir::State::status=/dev/null -o Debug::NoLocking=1 -o APT::Sandbox::User=root \
         -o Acquire::Languages=none -o Acquire::Retries=1 -o Acquire::http::Timeout=30
     # One source that fails does not keep the others from having the package.

@@ -11,7 +11,7 @@ scripts/is-built.sh || scripts/build.sh
 # The Java modules that the jars need, plus what 'jdeps' misses: the daemon's logging and time zone
 # names.
 modules=java.base,java.desktop,java.logging,java.management,java.naming,java.net.http,java.security.sasl
-modules=$modules,java.rmi,java.security.jgss,jdk.crypto.ec,jdk.jfr,jdk.management,jdk.unsupported,jdk.zipfs
+modules=$modules,java.rmi,java.security.jgss,java.xml,jdk.crypto.ec,jdk.jfr,jdk.management,jdk.unsupported,jdk.zipfs
 
 version=$(cat target/dist/.version)
 machine=$(uname -m)

@@ -14,9 +14,12 @@ module io.queztl.guests {
     requires org.tukaani.xz;
     requires aircompressor.v3;
     requires java.net.http;
+    requires java.xml;
 
     exports io.queztl.guests.debian;
     exports io.queztl.guests.distro;
+    exports io.queztl.guests.foreign;
+    exports io.queztl.guests.identity;
     exports io.queztl.guests.kernel;
     exports io.queztl.guests.mirror;
     exports io.queztl.guests.oci;

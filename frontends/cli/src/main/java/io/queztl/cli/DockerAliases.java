@@ -71,9 +71,9 @@ final class DockerAliases {
                     "compose",
                     "container",
                     "diff",
-                    "export",
+                    
                     "history",
-                    "import",
+                    
                     "load",
                     "login",
                     "logout",

@@ -39,7 +39,7 @@ final class HiddenValues {
                             vm.log(),
                             vm.scheduling(),
                             vm.cannot(),
-                            vm.warnings());
+                            vm.warnings(), null);
             case SnapshotDetails saved when !mayUse(caller, () -> host.checkSaved(saved.spec())) ->
                     saved.withSpec(hide(saved.spec()));
             case VmDefinition members

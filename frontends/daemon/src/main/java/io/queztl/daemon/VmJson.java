@@ -85,8 +85,8 @@ final class VmJson {
         String memory = body.textOrNull("memory");
         Long maxCpus = body.numberOrNull("maxCpus");
         String maxMemory = body.textOrNull("maxMemory");
-        String ha = body.textOrNull("ha");
-        DeviceSet add = devices(body.objectOrNull("add"));
+        Boolean restarts = body.get("restarts") == null ? null : body.flag("restarts");
+String ha = body.textOrNull("ha"); DeviceSet add = devices(body.objectOrNull("add"));
         DeviceSet remove = devices(body.objectOrNull("remove"));
         String storage = body.textOrNull("storage");
         body.finish();
@@ -104,7 +104,7 @@ final class VmJson {
                 remove,
                 storage,
                 maxCpus,
-                size("maxMemory", maxMemory));
+                size("maxMemory", maxMemory), restarts);
     }
 
     private static @Nullable Long size(String member, @Nullable String text) {

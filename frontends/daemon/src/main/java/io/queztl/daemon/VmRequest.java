@@ -157,9 +157,8 @@ public record VmRequest(
         if (rates != null) {
             spec.limits(MemberErrors.parse("limits", () -> Limits.NONE.parse(rates)));
         }
-        if (guest instanceof Guest.Firmware) {
-            spec.restarts(true); // an installer ends with a reboot
-        } else {
+        spec.restarts(guest.isWholeSystem());
+if (!(guest instanceof Guest.Firmware)) {
             spec.agent();
         }
         spec.cpus(cpus)

@@ -1,5 +1,6 @@
 package io.queztl.api;
 
+import io.queztl.vmm.config.DiskConfig;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.RecordJson;
@@ -16,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param scheduling why it is on its node, or why it waits; null without a record in a cluster
  * @param cannot why each action that the VM does not allow is refused; null if unknown
  * @param warnings the latest ones on its present node, oldest first; null from an earlier version
+ * @param machine null if {@code definition} is, and from an earlier version
  */
 public record VmDetails(
         VmInfo info,
@@ -23,7 +25,16 @@ public record VmDetails(
         @Nullable String log,
         @Nullable String scheduling,
         @Nullable Map<String, String> cannot,
-        @Nullable List<Warning> warnings) {
+        @Nullable List<Warning> warnings, @Nullable Machine machine) {
+/**
+ * What the VM has beyond its definition.
+ *
+ * @param uuid that of SMBIOS; null for none
+ * @param macs the addresses of its interfaces, in order
+ * @param disks those that it really uses, with absolute paths on its node
+ */
+public record Machine(@Nullable String uuid, List<String> macs, List<DiskConfig> disks) {}
+
     /**
      * A failure that Queztl has continued after.
      *
@@ -33,12 +44,12 @@ public record VmDetails(
 
     /** Creates the details of a VM without a record in a cluster. */
     public VmDetails(VmInfo info, @Nullable VmDefinition definition, @Nullable String log) {
-        this(info, definition, log, null, null, null);
+        this(info, definition, log, null, null, null, null);
     }
 
     /** Returns a copy with another {@link #scheduling}. */
     public VmDetails explained(@Nullable String other) {
-        return new VmDetails(info, definition, log, other, cannot, warnings);
+        return new VmDetails(info, definition, log, other, cannot, warnings, machine);
     }
 
     /** Returns the JSON object of {@code queztl inspect} and {@code GET /v1/vms/NAME}. */
@@ -56,7 +67,10 @@ public record VmDetails(
                 members.put("placement", PlacementJson.members(definition.placement()));
             }
         }
-        if (cannot != null && !cannot.isEmpty()) {
+        if (machine != null) {
+members.put("machine", RecordJson.PLAIN.write(machine));
+}
+if (cannot != null && !cannot.isEmpty()) {
             members.put("cannot", new TreeMap<>(cannot));
         }
         if (scheduling != null) {

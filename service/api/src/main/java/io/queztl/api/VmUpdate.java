@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param storage {@code rbd:POOL}, to move the root disk of a stopped VM there
  * @param maxCpus the vCPUs up to which a stopped VM can grow once it runs
  * @param maxMemoryBytes likewise
+ * @param restarts whether a stopped VM is to restart when its guest reboots
  */
 public record VmUpdate(
         @Nullable String name,
@@ -28,7 +29,7 @@ public record VmUpdate(
         DeviceSet remove,
         @Nullable String storage,
         @Nullable Long maxCpus,
-        @Nullable Long maxMemoryBytes) {
+        @Nullable Long maxMemoryBytes, @Nullable Boolean restarts) {
     /** Changes nothing. */
     public static final VmUpdate NONE = new VmUpdate(null, null, null, null, null);
 
@@ -58,10 +59,7 @@ public record VmUpdate(
                 limits,
                 ha,
                 DeviceSet.NONE,
-                DeviceSet.NONE,
-                null,
-                null,
-                null);
+                DeviceSet.NONE, null, null, null, null);
     }
 
     /** Returns a copy that also adds devices. */
@@ -77,7 +75,7 @@ public record VmUpdate(
                 remove,
                 storage,
                 maxCpus,
-                maxMemoryBytes);
+                maxMemoryBytes, restarts);
     }
 
     /** Returns a copy that also removes devices. */
@@ -93,7 +91,7 @@ public record VmUpdate(
                 other,
                 storage,
                 maxCpus,
-                maxMemoryBytes);
+                maxMemoryBytes, restarts);
     }
 
     /** Returns a copy that also moves the root disk. */
@@ -109,7 +107,7 @@ public record VmUpdate(
                 remove,
                 other,
                 maxCpus,
-                maxMemoryBytes);
+                maxMemoryBytes, restarts);
     }
 
     /** Whether it adds or removes anything. */
@@ -130,7 +128,7 @@ public record VmUpdate(
                 remove,
                 storage,
                 maxCpus,
-                maxMemoryBytes);
+                maxMemoryBytes, restarts);
     }
 
     /** Returns a copy that also renames the VM. */
@@ -146,7 +144,7 @@ public record VmUpdate(
                 remove,
                 storage,
                 maxCpus,
-                maxMemoryBytes);
+                maxMemoryBytes, restarts);
     }
 
     /** Returns a copy that also sets the restart policy. */
@@ -162,7 +160,7 @@ public record VmUpdate(
                 remove,
                 storage,
                 maxCpus,
-                maxMemoryBytes);
+                maxMemoryBytes, restarts);
     }
 
     /** Returns a copy that also sets vCPUs and memory. */
@@ -178,7 +176,7 @@ public record VmUpdate(
                 remove,
                 storage,
                 maxCpus,
-                maxMemoryBytes);
+                maxMemoryBytes, restarts);
     }
 
     /** Returns a copy that also sets the maximums. */
@@ -194,7 +192,7 @@ public record VmUpdate(
                 remove,
                 storage,
                 otherCpus,
-                otherMemoryBytes);
+                otherMemoryBytes, restarts);
     }
 
     /** Whether it sets a maximum. */
@@ -215,6 +213,12 @@ public record VmUpdate(
                 remove,
                 storage,
                 maxCpus,
-                maxMemoryBytes);
+                maxMemoryBytes, restarts);
     }
+
+
+/** Returns a copy that also sets what a reboot does. */
+public VmUpdate withRestarts(@Nullable Boolean other) {
+return new VmUpdate(name, restart, cpus, memoryBytes, limits, ha, add, remove, storage, maxCpus, maxMemoryBytes, other);
+}
 }

@@ -1,5 +1,6 @@
 package io.queztl.node;
 
+import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.api.RestoreOptions;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.Guest;
@@ -68,7 +69,8 @@ final class Cloner {
                             manifest.spec(),
                             guest,
                             new RestoredState.Resume(identity, List.of()));
-                    if (guest instanceof Guest.Kernel && !manifest.trusted()) {
+                    new StoredIdentity(node.home(), vm).inheritSlots(manifest.spec(), definition.spec());
+if (guest instanceof Guest.Kernel && !manifest.trusted()) {
                         state.markUntrusted();
                     }
                     if (guest instanceof Guest.Image image) {

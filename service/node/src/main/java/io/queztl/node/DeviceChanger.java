@@ -1,5 +1,7 @@
 package io.queztl.node;
 
+import io.queztl.api.spec.VmSpec;
+import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.api.VmUpdate;
 import io.queztl.api.control.Operation;
 import io.queztl.api.spec.VmSpecJson;
@@ -27,11 +29,13 @@ final class DeviceChanger {
     private final LocalNode node;
     private final Home home;
     private final StoredVm vm;
+private final StoredIdentity identity;
 
     DeviceChanger(LocalNode node, StoredVm vm) {
         this.node = node;
         this.vm = vm;
         home = node.home();
+identity = new StoredIdentity(home, vm);
     }
 
     void apply(VmUpdate change) {
@@ -59,9 +63,16 @@ final class DeviceChanger {
                 requireOnThisNode(add);
             }
         }
-        RestoredState.of(vm.folder()).pinOverlays(VmSpecJson.read(vm.description(), home));
-        return plan;
-    }
+        VmSpec before = stored();
+RestoredState.of(vm.folder()).pinOverlays(before);
+if (!plan.steps().isEmpty()) {
+identity.fixSlots(before);
+}
+return plan; }
+
+private VmSpec stored() {
+return VmSpecJson.read(vm.description(), home);
+}
 
     private void requireOnThisNode(DevicePlan.Add add) {
         if (add.device() instanceof DiskConfig disk
@@ -82,16 +93,22 @@ final class DeviceChanger {
     private void applyStopped(VmUpdate change) throws IOException {
         try (VmLock lock = VmLock.take(vm)) {
             DevicePlan plan = prepare(change);
-            lock.writeDescription(VmSpecJson.write(plan.spec(), home));
-            for (DevicePlan.Step step : plan.steps()) {
-                if (step instanceof DevicePlan.Remove remove) {
-                    new RemovedDisks(home, vm).rescue(remove, plan.spec());
-                }
-            }
-        }
-    }
+            VmSpec spec = stored();
+lock.writeDescription(VmSpecJson.write(plan.spec(), home));
+for (DevicePlan.Step step : plan.steps()) {
+if (step instanceof DevicePlan.Remove remove) {
+new RemovedDisks(home, vm).rescue(remove, plan.spec());
+identity.removed(spec, remove.position());
+spec = spec.withoutDevice(remove.position());
+}
+}
+if (!plan.steps().isEmpty()) {
+identity.added(plan.spec(), 0);
+}
+}
+}
 
-    private void applyRunning(VmUpdate change) throws IOException {
+private void applyRunning(VmUpdate change) throws IOException {
         DevicePlan plan = prepare(change);
         GuestHotplug guest = new GuestHotplug(node, vm, plan.spec());
         for (DevicePlan.Step step : plan.steps()) {
@@ -136,7 +153,7 @@ final class DeviceChanger {
 
     /** librados opens its files itself, so no grant can let a confined runner read them. */
     private boolean readsCephKeys() {
-        return VmSpecJson.read(vm.description(), home).devices(DiskConfig.class).stream()
+        return stored().devices(DiskConfig.class).stream()
                         .anyMatch(disk -> disk.format() == ImageFormat.RBD)
                 || Objects.toString(node.call(vm.id(), new Operation.Info()).confinement(), "off")
                         .startsWith("off");
@@ -156,11 +173,11 @@ final class DeviceChanger {
                     ? VolumeHolders.explain(home, vm.id(), List.of(disk), e)
                     : e;
         }
-        try {
-            guest.adopt(slot, add.device(), add.mount());
+        identity.added(stored(), slot);
+try { guest.adopt(slot, add.device(), add.mount());
         } catch (CommandException e) {
             try {
-                int last = VmSpecJson.read(vm.description(), home).devices().size() - 1;
+                int last = stored().devices().size() - 1;
                 detach(new DevicePlan.Remove(last, add.device(), null), guest);
             } catch (CommandException stuck) {
                 e.addSuppressed(stuck);
@@ -175,16 +192,15 @@ final class DeviceChanger {
 
     private void detach(DevicePlan.Remove remove, GuestHotplug guest) throws IOException {
         int slot = node.call(vm.id(), new Operation.DeviceSlot(remove.position())).slot();
-        guest.release(slot, remove.mount());
+        VmSpec before = stored();
+guest.release(slot, remove.mount());
         try {
             node.call(vm.id(), new Operation.DeviceDetach(remove.position()));
         } catch (CommandException e) {
             try {
                 guest.adopt(slot, remove.device(), remove.mount());
             } catch (CommandException gone) {
-                e.addSuppressed(gone);
-            }
-            throw e;
-        }
+                e.addSuppressed(gone); } throw e; }
+identity.removed(before, remove.position());
     }
 }

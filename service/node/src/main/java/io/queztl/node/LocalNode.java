@@ -1,5 +1,10 @@
 package io.queztl.node;
 
+import io.queztl.linux.Log;
+import java.util.Objects;
+import io.queztl.guests.identity.DisksInUse;
+import io.queztl.vmm.config.MachineIdentity;
+import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.api.HostUsage;
 import io.queztl.api.Node;
 import io.queztl.api.SnapshotService;
@@ -186,7 +191,10 @@ public final class LocalNode implements Node {
                     "an auto-removed VM exists only while it runs; run it instead of creating it.");
         }
         check(definition);
-        return StoredDefinition.create(home, id, definition, filling);
+        return StoredDefinition.<E>create(home, id, definition, vm -> {
+new StoredIdentity(home, vm).create(definition.spec().guest());
+filling.fill(vm);
+});
     }
 
     private void check(VmDefinition definition) {
@@ -468,7 +476,7 @@ public final class LocalNode implements Node {
         StoredVm stored = store().get(info.id());
         List<VmDetails.Warning> warnings = store().journal().warnings(stored);
         if (info.state().equals(VmInfo.DAMAGED)) {
-            return new VmDetails(info, null, null, null, null, warnings);
+            return new VmDetails(info, null, null, null, null, warnings, null);
         }
         VmDefinition definition = StoredDefinition.read(stored, home);
         return new VmDetails(
@@ -476,9 +484,18 @@ public final class LocalNode implements Node {
                 definition,
                 stored.log().toString(),
                 null,
-                NodeFacts.cannot(home, definition, stored),
-                warnings);
-    }
+                NodeFacts.cannot(home, definition, stored), warnings, machine(stored, definition.spec())); }
+
+/** Returns null if a file is damaged; the next start reports that. */
+private VmDetails.@Nullable Machine machine(StoredVm vm, VmSpec spec) {
+try {
+MachineIdentity identity = new StoredIdentity(home, vm).ofNextBoot(spec);
+return new VmDetails.Machine(Objects.toString(identity.uuid(), null), identity.macs().stream().map(String::valueOf).toList(), DisksInUse.of(home, vm, spec));
+} catch (IOException | CommandException e) {
+Log.debug(LocalNode.class, "the identity and disks of a VM", e);
+return null;
+}
+}
 
     @Override
     public List<VmInfo> list(boolean all) throws IOException {

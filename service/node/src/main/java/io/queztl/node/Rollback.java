@@ -1,5 +1,6 @@
 package io.queztl.node;
 
+import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.api.ForkOptions;
 import io.queztl.api.StopOptions;
 import io.queztl.api.VmDefinition;
@@ -76,7 +77,8 @@ final class Rollback {
                 new Cloner(node, VmRegistry.NONE)
                         .copyImageMetadata(manifest, image.image(), vm, progress);
             }
-            node.stop(vm.id(), StopOptions.DISCARD);
+            new StoredIdentity(node.home(), vm).record();
+node.stop(vm.id(), StopOptions.DISCARD);
             try (VmLock _ = VmLock.take(vm)) {
                 next.commit();
                 RootDisk.deleteSuperseded(vm.folder());

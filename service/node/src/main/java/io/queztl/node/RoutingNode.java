@@ -114,7 +114,7 @@ public abstract class RoutingNode implements Node {
                             found.log(),
                             found.scheduling(),
                             found.cannot(),
-                            found.warnings());
+                            found.warnings(), found.machine());
                 });
     }
 

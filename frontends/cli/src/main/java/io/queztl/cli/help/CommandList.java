@@ -27,6 +27,8 @@ public final class CommandList {
               rm         delete a VM with its disk and logs
               rename     rename a VM
               wait       wait for a VM to exit, and print its exit status
+              import     create a VM from an OVA, a libvirt or Proxmox VM, or a disk
+              export     write a VM into a folder that QEMU boots
             Changing a VM:
               update     change a VM's size, devices, ports, limits or restart policy
               pause      pause a VM

@@ -1,5 +1,6 @@
 package io.queztl.cli.image;
 
+import io.queztl.vmm.config.ForeignFormat;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
@@ -108,8 +109,10 @@ public final class ImageCommand extends CommandGroup {
             throw new CommandException(
                     ErrorCode.BAD_IMAGE, "the image " + path + " does not exist.");
         }
-        ImageFormat format;
-        String why =
+        if (Images.recorded(path) == null && ForeignFormat.ofName(path) instanceof ForeignFormat foreign) {
+throw CommandException.usage(foreign.refusal(path));
+}
+ImageFormat format; String why =
                 "the format of " + path + " is not recorded, and its extension does not show it";
         try {
             format = FormatRule.find(path);

@@ -1,5 +1,6 @@
 package io.queztl.cli.run;
 
+import io.queztl.vmm.config.ForeignFormat;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import java.io.IOException;
@@ -13,7 +14,7 @@ import java.util.regex.Pattern;
 /** Detects a host file given where {@code queztl run} expects the name of an OCI image. */
 final class FileAsImage {
     private static final Pattern DISK =
-            Pattern.compile(".*\\.(raw|img|qcow2|qcow|iso|vmdk|vdi|vhdx?|bin|dd)");
+            Pattern.compile(".*\\.(raw|img|qcow2|qcow|iso|vmdk|vdi|vhdx?|ova|ovf|bin|dd)");
     private static final Pattern KERNEL = Pattern.compile("(.*/)?(vmlinu[xz]|bzImage).*");
     private static final String QCOW = "QFI\u00fb";
 
@@ -38,8 +39,7 @@ final class FileAsImage {
             }
             String advice =
                     kernel
-                            ? "boot it with 'queztl run --kernel %s'".formatted(name)
-                            : ("boot it with 'queztl run --boot disk --disk %s,format=%s', or with"
+                            ? "boot it with 'queztl run --kernel %s'".formatted(name) : ForeignFormat.ofName(name) != null || name.matches(".*\\.ov[af]") ? "make a VM of it with 'queztl import %s'".formatted(name) : ("boot it with 'queztl run --boot disk --disk %s,format=%s', or with"
                                             + " --firmware seabios or ovmf instead of --boot disk")
                                     .formatted(name, isQcow(file) ? "qcow2" : "raw");
             throw new CommandException(

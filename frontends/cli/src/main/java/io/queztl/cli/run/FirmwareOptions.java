@@ -24,7 +24,7 @@ final class FirmwareOptions {
             paramLabel = "FILE",
             description =
                     "store the UEFI variables in this file, which is created if needed"
-                            + " (default: they are discarded with the VM)")
+                            + " (default: a persistent VM keeps them itself)")
     private @Nullable Path variables;
 
     @Option(

@@ -36,6 +36,7 @@ final class OptionTable {
             --agent | ++-++++=
             --volume --mount | ++++---+
             --kernel | +++++---
+            --kernel-modules | +++-----
             --initrd | ----+---
             --append --unpack-initrd | ++++++-+
             --cold | ++++===+

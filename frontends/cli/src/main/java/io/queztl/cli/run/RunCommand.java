@@ -1,5 +1,6 @@
 package io.queztl.cli.run;
 
+import io.queztl.cli.common.OnReboot;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmDefinitionJson;
 import io.queztl.api.spec.AcceleratorChoice;
@@ -111,8 +112,10 @@ public final class RunCommand implements Callable<Integer> {
                             + " with 'queztl kernel use')")
     private @Nullable Path kernel;
 
-    @Option(
-            names = "--initrd",
+    @Option(names = "--kernel-modules", paramLabel = "FOLDER", description = "the modules of the --kernel FILE, such as /lib/modules/RELEASE; the stock guest or IMAGE loads its drivers from there")
+private @Nullable Path kernelModules;
+
+@Option( names = "--initrd",
             paramLabel = "FILE",
             description = "initial RAM disk; default: the stock guest's, or none with --kernel")
     private @Nullable Path initrd;
@@ -194,11 +197,10 @@ public final class RunCommand implements Callable<Integer> {
             names = "--on-reboot",
             paramLabel = "restart|end",
             description =
-                    "when the guest reboots: restart it, or exit with status 6 (default:"
-                            + " ${DEFAULT-VALUE})")
-    private String onReboot = "end";
+                    "when the guest reboots: restart it, or exit with status 6 (default: 'restart' for a whole system with -d, else 'end')")
+private @Nullable String onReboot;
 
-    @Option(
+@Option(
             names = "--cold",
             description = "boot the guest, even if an earlier run has cached a snapshot of it")
     private boolean cold;
@@ -385,6 +387,9 @@ public final class RunCommand implements Callable<Integer> {
     }
 
     private VmDefinition fromOptions() {
+if (kernelModules != null) {
+importKernel(kernelModules);
+}
         if (guestOptions.hasDistro()) {
             // The warnings follow in definition().
             OptionTable.check(typed(), OptionTable.Kind.DISTRO, _ -> {});
@@ -407,7 +412,18 @@ public final class RunCommand implements Callable<Integer> {
         return VmDefinition.of(spec()).withHealth(health);
     }
 
-    private VmDefinition fromFile(Path file) {
+    /** Stores the kernel with its drivers, and from then on names it like any stored kernel. */
+private void importKernel(Path modules) {
+if (kernel == null || kernelName() != null || initrd != null || hasOwnSystem() || guestOptions.hasDistro()) {
+throw CommandException.usage("--kernel-modules needs --kernel FILE, and the stock guest or an IMAGE; leave it out.");
+}
+if (!Files.isDirectory(modules)) {
+throw CommandException.usage("--kernel-modules: %s is not a folder; name one such as /lib/modules/RELEASE.".formatted(modules));
+}
+kernel = Path.of(KernelStore.of(home).addOnce(kernel, modules.toAbsolutePath()).name());
+}
+
+private VmDefinition fromFile(Path file) {
         List<String> others =
                 typed().stream()
                         .filter(name -> !WITH_SPEC.contains(name) && !name.startsWith("--health-"))
@@ -448,14 +464,14 @@ public final class RunCommand implements Callable<Integer> {
                             + " mount TAG in the guest.");
         }
         firmware.check(files || kernel != null || append != null || exec != null || unpackInitrd);
-        if (guestOptions.named()) {
-            devices.connectByDefault();
+        if (guestOptions.named() || ownSystem) { devices.connectByDefault();
         }
         if (!ownSystem && !files && guestOptions.hasAgentIfDetached()) {
             devices.enableAgent();
         }
         SpecResolver resolver = new SpecResolver(home);
-        return VmSpec.builder(guest())
+        Guest guest = guest();
+return VmSpec.builder(guest)
                 .name(control.name())
                 .cpus(cpus.count() * perNode("--cpus"))
                 .memoryBytes(MemorySize.parse(memory) * perNode("--memory"))
@@ -468,7 +484,7 @@ public final class RunCommand implements Callable<Integer> {
                 .patience(devices.patience())
                 .tty(guestOptions.asksTerminal())
                 .interactive(guestOptions.interactive())
-                .restarts(restarts())
+                .restarts(restarts(guest))
                 .debug(
                         new DebugOptions(
                                 trace,
@@ -536,18 +552,11 @@ public final class RunCommand implements Callable<Integer> {
                 : null;
     }
 
-    private boolean restarts() {
-        return switch (onReboot) {
-            case "restart" -> true;
-            case "end" -> false;
-            default ->
-                    throw new CommandException(
-                            ErrorCode.INVALID_ARGUMENT,
-                            "--on-reboot takes 'restart' or 'end', not '%s'.".formatted(onReboot));
-        };
-    }
+    private boolean restarts(Guest guest) {
+return onReboot != null ? OnReboot.restarts(onReboot) : guestOptions.detached() && guest.isWholeSystem() && nodes.layout() == null;
+}
 
-    private DebugOptions.Check check() {
+private DebugOptions.Check check() {
         if (check == null) {
             return DebugOptions.Check.NONE;
         }

@@ -319,4 +319,10 @@ public sealed interface Guest {
             return origin.knownKernel();
         }
     }
+
+
+/** Whether it is an operating system on a disk, which its user administers and reboots. */
+default boolean isWholeSystem() {
+return this instanceof Firmware || this instanceof Disk || this instanceof Distro || this instanceof Debian;
+}
 }

@@ -1,5 +1,6 @@
 package io.queztl.cluster.backup;
 
+import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.api.Node;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmInfo;
@@ -273,7 +274,10 @@ final class VmRestore implements AutoCloseable {
         for (Manifest.Supply supply : backup.supplies()) {
             install(supply);
         }
-        Path root = work.resolve(BackupPlan.SHARED_ROOT);
+        if (copy) {
+new StoredIdentity(home, staged).makeCopy();
+}
+Path root = work.resolve(BackupPlan.SHARED_ROOT);
         if (Files.exists(root)) {
             RootDisk.ofVm(root, ImageFormat.RAW, work);
             Files.delete(root);

@@ -1,5 +1,6 @@
 package io.queztl.cluster.checkpoint;
 
+import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.api.control.ControlClient;
 import io.queztl.api.control.Mirroring.Position;
 import io.queztl.api.control.Operation;
@@ -234,7 +235,7 @@ public final class Capture implements AutoCloseable {
     private List<Operation.CheckpointFile> files(List<Checkpoint.Part> earlier) {
         List<Operation.CheckpointFile> files = new ArrayList<>();
         for (CheckpointPlan.Item item : plan.items()) {
-            if (item.target().kind() != Checkpoint.Kind.FILE || isAttached(item)) {
+            if (item.target().kind() != Checkpoint.Kind.FILE || mayBeOpen(item)) {
                 Checkpoint.Part old =
                         earlier.stream()
                                 .filter(part -> part.target().equals(item.target()))
@@ -251,8 +252,9 @@ public final class Capture implements AutoCloseable {
     }
 
     /** Such a file has the firmware's variables. */
-    private static boolean isAttached(CheckpointPlan.Item item) {
-        return item.target().name().startsWith(FolderSurvey.ATTACHED);
+    private static boolean mayBeOpen(CheckpointPlan.Item item) {
+        String name = item.target().name();
+return name.startsWith(FolderSurvey.ATTACHED) || name.equals(StoredIdentity.VARIABLES);
     }
 
     private DeltaSender.Source fromFile(CheckpointPlan.Item item) throws IOException {

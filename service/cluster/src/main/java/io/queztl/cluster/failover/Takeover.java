@@ -1,5 +1,6 @@
 package io.queztl.cluster.failover;
 
+import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
@@ -129,7 +130,10 @@ final class Takeover {
                 cluster.home(),
                 vm.id(),
                 definition,
-                draft -> draft.place(new Place(vm.epoch(), Place.State.HERE, null)));
+                draft -> {
+draft.place(new Place(vm.epoch(), Place.State.HERE, null));
+new StoredIdentity(cluster.home(), draft).create(definition.spec().guest());
+});
         cluster.log().accept("VM '%s' is failing over to this node.".formatted(vm.name()));
     }
 

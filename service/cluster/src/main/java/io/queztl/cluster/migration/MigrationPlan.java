@@ -1,5 +1,6 @@
 package io.queztl.cluster.migration;
 
+import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.migration.RunnerDescription;
 import io.queztl.api.needs.Action;
@@ -52,7 +53,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What has to be copied for one VM, and where it goes. Making a plan only reads.
+ * What has to be copied for one VM, and where it goes. Making a plan moves nothing.
  *
  * <p>Files that the user has named (disks, kernel, initrd, ROM, UEFI variables) are copied into the
  * VM's folder at the target, and its spec there names the copies. The originals stay.
@@ -152,6 +153,7 @@ final class MigrationPlan {
             throw new CommandException(ErrorCode.CONFLICT, why + ".");
         }
         warnings = needs.warnings(action);
+recordIdentity();
         addFolder();
         addGuest();
         for (DeviceConfig device : spec.devices()) {
@@ -165,7 +167,16 @@ final class MigrationPlan {
         }
     }
 
-    private void addFolder() throws IOException {
+    /** A full disk must not keep a VM from leaving it. */
+private void recordIdentity() {
+try {
+new StoredIdentity(node.home(), vm).record();
+} catch (IOException e) {
+vm.warn(MigrationPlan.class, "cannot record its MAC addresses", e, "they may change on another node; check the data folder's disk");
+}
+}
+
+private void addFolder() throws IOException {
         Files.walkFileTree(
                 vm.folder(),
                 new SimpleFileVisitor<>() {
@@ -465,16 +476,8 @@ final class MigrationPlan {
                 switch (device) {
                     case ShareConfig share -> share.at(absolute(share.folder()));
                     case DiskConfig disk when isUsersFile(disk) ->
-                            new DiskConfig(
-                                    moved.apply(Path.of(disk.location())).toString(),
-                                    disk.format(),
-                                    disk.readOnly(),
-                                    disk.serial(),
-                                    disk.writeThrough(),
-                                    disk.overlay(),
-                                    disk.snapshot(),
-                                    disk.cdrom());
-                    default -> device;
+                            disk.at(moved.apply(Path.of(disk.location())).toString());
+default -> device;
                 });
         Guest guest =
                 switch (spec.guest()) {

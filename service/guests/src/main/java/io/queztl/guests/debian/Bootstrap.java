@@ -1,5 +1,7 @@
 package io.queztl.guests.debian;
 
+import io.queztl.guests.mirror.Stanza;
+import io.queztl.guests.Resource;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
@@ -142,6 +144,7 @@ final class Bootstrap {
         line.add("--format=tar");
         line.add("--variant=important");
         line.add("--architectures=amd64");
+line.add("--keyring=" + keyring());
         line.add("--include=" + PACKAGES);
         line.add("--dpkgopt=force-unsafe-io");
         for (String drivers : EXCLUDED) {
@@ -176,7 +179,13 @@ final class Bootstrap {
         return builder.start();
     }
 
-    private static Path hook(String name) throws IOException {
+    /** The apt of other distributions does not trust Debian's keys. The host's own still count. */
+private static Path keyring() throws IOException {
+String text = new String(Resource.read(Stanza.class, "debian-keys.asc"), StandardCharsets.UTF_8);
+return Files.writeString(sharedFile(".asc"), text.substring(text.indexOf("-----BEGIN")));
+}
+
+private static Path hook(String name) throws IOException {
         return Files.write(sharedFile(".hook"), DebianTree.resource(name));
     }
 
@@ -232,9 +241,7 @@ final class Bootstrap {
     private CommandException failed(@Nullable IOException damage) {
         String cause = error.isEmpty() ? "no error message" : error.substring("E: ".length());
         boolean root = "root".equals(System.getProperty("user.name"));
-        String advice =
-                root
-                        ? "check the network and the host's apt sources."
+        String advice = cause.contains("is not signed") ? "check this host's clock, and that the mirror has Debian's signatures or apt trusts its key." : root ? "check the network and the host's apt sources."
                         : DebianHost.restrictsNamespaces()
                                 ? DebianHost.APPARMOR_ADVICE + "."
                                 : "run it as root once, or install the package uidmap and add this user to"

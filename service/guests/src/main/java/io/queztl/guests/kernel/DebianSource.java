@@ -1,5 +1,6 @@
 package io.queztl.guests.kernel;
 
+import io.queztl.vmm.boot.AnyCompression;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.WorkFolder;
@@ -17,7 +18,7 @@ import java.util.function.Consumer;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
 import org.jspecify.annotations.Nullable;
-import org.tukaani.xz.XZInputStream;
+
 
 /**
  * Debian's {@code linux-source} package, fetched or taken from one of the {@link Bundles}, and
@@ -27,7 +28,8 @@ public final class DebianSource implements AutoCloseable {
     /** The name of its folder in bundles. */
     public static final String EXPORTED = "linux-source";
 
-    private static final String ARCHIVE = "source.tar.xz";
+    /** Also the name of Ubuntu's, which bzip2 has compressed. */
+private static final String ARCHIVE = "source.tar.xz";
     private static final String VERSION = "version";
     private static final String PACKAGE = "linux-source";
 
@@ -120,7 +122,9 @@ public final class DebianSource implements AutoCloseable {
             name = each.name().startsWith(PACKAGE + "-") ? each.name() : name;
         }
         progress.accept(packages.announcement(name));
-        packages.extract(name, "usr/src/" + name + ".tar.xz", folder.resolve(ARCHIVE));
+        String debian = "usr/src/%s.tar.xz".formatted(name);
+String ubuntu = "usr/src/%s/%1$s.tar.bz2".formatted(name);
+packages.extract(name, List.of(debian, ubuntu), folder.resolve(ARCHIVE));
         new Provenance(folder.resolve(Provenance.FOLDER)).add(packages, name);
         Files.writeString(folder.resolve(VERSION), packages.version(PACKAGE));
     }
@@ -129,7 +133,7 @@ public final class DebianSource implements AutoCloseable {
     private static void unpack(Path archive, Path top) throws IOException {
         FileTrees.deleteQuietly(top);
         try (InputStream in = new BufferedInputStream(Files.newInputStream(archive), 1 << 16);
-                TarArchiveInputStream tar = new TarArchiveInputStream(new XZInputStream(in))) {
+                TarArchiveInputStream tar = new TarArchiveInputStream(AnyCompression.open(in))) {
             TarArchiveEntry entry;
             while ((entry = tar.getNextEntry()) != null) {
                 String name = entry.getName().replaceFirst("^(\\./)?[^/]+/", "");

@@ -31,7 +31,7 @@ final class EnvironmentProxies extends ProxySelector implements AutoCloseable {
     private static final int SOCKS_PORT = 1080;
 
     private final Home home;
-    private final Map<String, SocksRelay> relays = new HashMap<>();
+    private final Map<String, ProxyRelay> relays = new HashMap<>();
 
     /**
      * The route to a server.
@@ -44,7 +44,7 @@ final class EnvironmentProxies extends ProxySelector implements AutoCloseable {
             Proxy proxy,
             @Nullable Secret login,
             @Nullable String name,
-            @Nullable SocksRelay relay) {
+            @Nullable ProxyRelay relay) {
         static final Route DIRECT = new Route(Proxy.NO_PROXY, null, null, null);
     }
 
@@ -91,7 +91,7 @@ final class EnvironmentProxies extends ProxySelector implements AutoCloseable {
         String user = m.group(2) == null ? "" : plain(m.group(2));
         String shown = m.group(3) + ":" + port;
         if (socks) {
-            SocksRelay relay = relay(text, address, user);
+            ProxyRelay relay = relay(text, address, user);
             return new Route(
                     new Proxy(Proxy.Type.HTTP, relay.address()),
                     Secret.of(relay.login()),
@@ -105,14 +105,14 @@ final class EnvironmentProxies extends ProxySelector implements AutoCloseable {
                 null);
     }
 
-    private synchronized SocksRelay relay(String text, InetSocketAddress proxy, String user)
+    private synchronized ProxyRelay relay(String text, InetSocketAddress proxy, String user)
             throws IOException {
-        SocksRelay relay = relays.get(text);
+        ProxyRelay relay = relays.get(text);
         if (relay == null) {
             int colon = user.indexOf(':');
             String name = colon < 0 ? user : user.substring(0, colon);
             String password = colon < 0 ? "" : user.substring(colon + 1);
-            relay = new SocksRelay(proxy, name, password);
+            relay = new ProxyRelay(proxy, name, password);
             relays.put(text, relay);
         }
         return relay;
@@ -153,7 +153,7 @@ final class EnvironmentProxies extends ProxySelector implements AutoCloseable {
     /** Returns why the proxy for a URI failed to make its last connection; empty if unknown. */
     String trouble(URI uri) {
         try {
-            SocksRelay relay = route(uri).relay();
+            ProxyRelay relay = route(uri).relay();
             return relay == null ? "" : relay.trouble();
         } catch (IOException e) {
             return "";
@@ -239,6 +239,6 @@ final class EnvironmentProxies extends ProxySelector implements AutoCloseable {
 
     @Override
     public synchronized void close() {
-        relays.values().forEach(SocksRelay::close);
+        relays.values().forEach(ProxyRelay::close);
     }
 }

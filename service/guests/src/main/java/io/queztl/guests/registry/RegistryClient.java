@@ -1,5 +1,6 @@
 package io.queztl.guests.registry;
 
+import java.net.ProxySelector;
 import io.queztl.base.json.JsonObject;
 import io.queztl.images.tree.FileTree;
 import java.io.EOFException;
@@ -68,7 +69,8 @@ final class RegistryClient implements AutoCloseable {
     /** One for each server, because each has its own certificates. */
     private final Map<String, HttpClient> clients = new HashMap<>();
 
-    private final WebSettings settings;
+    private final OtherAddresses others = new OtherAddresses();
+private final WebSettings settings;
     private final @Nullable URI registry;
     private final EnvironmentProxies proxies;
     private final RetryPolicy retryPolicy;
@@ -91,18 +93,19 @@ final class RegistryClient implements AutoCloseable {
         proxies = settings.proxies();
     }
 
-    private synchronized HttpClient client(URI uri) throws IOException {
+    private synchronized HttpClient client(URI uri, @Nullable ProxyRelay relay) throws IOException {
         if (closed) {
             throw new IOException("interrupted");
         }
         String server = uri.getScheme().equals("http") ? "" : uri.getHost() + ":" + port(uri);
-        HttpClient client = clients.get(server);
+        server += relay == null ? "" : " by " + relay.address();
+HttpClient client = clients.get(server);
         if (client == null) {
             client =
                     HttpClient.newBuilder()
                             .connectTimeout(CONNECT)
                             .followRedirects(HttpClient.Redirect.NEVER)
-                            .proxy(proxies)
+                            .proxy(relay == null ? proxies : ProxySelector.of(relay.address()))
                             .sslContext(settings.tls(uri, registry))
                             .build();
             clients.put(server, client);
@@ -233,8 +236,9 @@ final class RegistryClient implements AutoCloseable {
      */
     HttpResponse<InputStream> send(HttpRequest request, LongSupplier sent) throws IOException {
         URI uri = request.uri();
-        CompletableFuture<HttpResponse<InputStream>> future =
-                client(uri).sendAsync(request, HttpResponse.BodyHandlers.ofInputStream());
+        ProxyRelay relay = others.relay(uri, port(uri));
+HttpRequest routed = relay == null ? request : HttpRequest.newBuilder(request, (_, _) -> true).version(HttpClient.Version.HTTP_1_1).header("Proxy-Authorization", relay.login()).build();
+CompletableFuture<HttpResponse<InputStream>> future = client(uri, relay).sendAsync(routed, HttpResponse.BodyHandlers.ofInputStream());
         try {
             for (long before = -1; ; ) {
                 try {
@@ -261,7 +265,10 @@ final class RegistryClient implements AutoCloseable {
                     Duration.ZERO,
                     e);
         } catch (ExecutionException e) {
-            throw failure(uri, e.getCause());
+            if (relay == null && OtherAddresses.isUnreachable(e.getCause()) && !isProxied(uri) && others.find(uri, port(uri))) {
+return send(request, sent);
+}
+throw failure(uri, e.getCause());
         }
     }
 
@@ -413,5 +420,6 @@ final class RegistryClient implements AutoCloseable {
         closed = true;
         clients.values().forEach(HttpClient::shutdownNow);
         proxies.close();
+others.close();
     }
 }

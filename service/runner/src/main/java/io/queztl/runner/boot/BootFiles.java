@@ -1,5 +1,8 @@
 package io.queztl.runner.boot;
 
+import io.queztl.linux.DurableFiles;
+import java.nio.file.Files;
+import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.api.spec.CgroupLimits;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
@@ -385,8 +388,7 @@ public final class BootFiles implements AutoCloseable {
                 guest.withDisks(installedKernel(kernel, options, requested.linux()), root), null);
     }
 
-    private VmConfig firmware(Guest.Firmware requested, @Nullable CloudSeed seed) {
-        StockFirmware found =
+    private VmConfig firmware(Guest.Firmware requested, @Nullable CloudSeed seed) throws IOException { StockFirmware found =
                 switch (requested.firmware()) {
                     case "seabios" -> StockFirmware.seabios(cache, progress);
                     case "ovmf" -> StockFirmware.ovmf(cache, progress);
@@ -394,9 +396,19 @@ public final class BootFiles implements AutoCloseable {
                     default ->
                             new StockFirmware(Path.of(requested.firmware()), requested.variables());
                 };
-        FirmwareConfig parts =
-                new FirmwareConfig(
-                        found.rom(), found.variables(), requested.variables(), requested.debug());
-        return complete(machine(VmConfig.of(parts)), seed);
-    }
+        Path keep = requested.variables() instanceof Path named ? named : ownVariables(found);
+FirmwareConfig parts = new FirmwareConfig(found.rom(), found.variables(), keep, requested.debug());
+return complete(machine(VmConfig.of(parts)), seed); }
+
+/** Creates the file now, since the target of a migration opens it only when it is confined. */
+private @Nullable Path ownVariables(StockFirmware firmware) throws IOException {
+if (!(files.vmFolder() instanceof Path folder && firmware.variables() instanceof Path template)) {
+return null;
+}
+Path file = folder.resolve(StoredIdentity.VARIABLES);
+if (!Files.exists(file)) {
+DurableFiles.create(file, Files.readAllBytes(template));
+}
+return file;
+}
 }

@@ -1,5 +1,6 @@
 package io.queztl.runner.control;
 
+import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.api.control.ControlException;
 import io.queztl.api.control.Operation;
 import io.queztl.api.spec.PublishedPorts;
@@ -119,7 +120,7 @@ public final class DeviceControl {
      * interface.
      */
     private Operation.Slot attach(NetConfig card) throws ControlException, InterruptedException {
-        NetConfig addressed = card.mac() == null ? card.of(MacAddress.random()) : card;
+        NetConfig addressed = card.mac() == null ? card.of(new StoredIdentity(home, lock.vm()).nextMac()) : card;
         return attach(
                 addressed, card.link() instanceof NetConfig.UserLink ? card : addressed, null);
     }

@@ -57,7 +57,11 @@ public final class StandbySource implements VmSource {
             Integer address = generic.vm().networks().join(context.networks(), spec.networks());
             VmConfig config = connect(generic, context, image);
             List<VirtioNet> cards = generic.vm().devices(VirtioNet.class);
-            MacAddress mac = cards.isEmpty() ? null : cards.getFirst().mac();
+            List<MacAddress> lasting = context.identity().macs();
+if (!cards.isEmpty() && !lasting.isEmpty()) {
+cards.getFirst().adoptMac(lasting.getFirst());
+}
+MacAddress mac = cards.isEmpty() ? null : cards.getFirst().mac();
             GuestProgram command =
                     new DeferredEntrypoint(image, spec, context.stdio(), address)
                             .program(context.home(), shares, mac);

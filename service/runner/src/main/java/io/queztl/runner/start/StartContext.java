@@ -1,5 +1,7 @@
 package io.queztl.runner.start;
 
+import io.queztl.vmm.config.MachineIdentity;
+import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
@@ -36,7 +38,8 @@ public final class StartContext implements AutoCloseable {
     private final ControlSocket socket;
     private final Consumer<String> progress;
     private @Nullable VmFactory factory;
-    private boolean warned;
+    private @Nullable MachineIdentity identity;
+private boolean warned;
 
     /**
      * Creates the context of a run.
@@ -107,9 +110,16 @@ public final class StartContext implements AutoCloseable {
                     SelectedAccelerator.of(home, spec, history, stdio.io().err(), progress);
             factory =
                     new VmFactory(home, spec, stdio, vmFolder(), progress, accelerator, networks());
-        }
-        return factory;
-    }
+factory.identity(identity());
+} return factory; }
+
+/** What the guest of a persistent VM has seen of its machine at earlier boots. */
+MachineIdentity identity() {
+if (identity == null) {
+identity = lock == null ? MachineIdentity.NONE : new StoredIdentity(home, lock.vm()).forRun(spec);
+}
+return identity;
+}
 
     /** Connects the VM to named networks, under the host names that it has when it joins. */
     NetworkAccess networks() {

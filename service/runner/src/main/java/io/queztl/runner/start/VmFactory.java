@@ -1,5 +1,7 @@
 package io.queztl.runner.start;
 
+import io.queztl.runner.boot.Preboot;
+import io.queztl.vmm.config.MachineIdentity;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.SharedRoot;
 import io.queztl.api.spec.VmSpec;
@@ -43,6 +45,7 @@ public final class VmFactory implements AutoCloseable {
     private @Nullable VmConfig bootConfig;
     private @Nullable BootCache bootCache;
     private boolean bootCacheKnown;
+private MachineIdentity identity = MachineIdentity.NONE;
 
     /**
      * @param vmFolder the folder for the VM's root disk; null if the disk is deleted with the VM
@@ -65,7 +68,11 @@ public final class VmFactory implements AutoCloseable {
         this.networks = networks;
     }
 
-    SelectedAccelerator accelerator() {
+    void identity(MachineIdentity own) {
+identity = own;
+}
+
+SelectedAccelerator accelerator() {
         return accelerator;
     }
 
@@ -96,7 +103,9 @@ public final class VmFactory implements AutoCloseable {
                     (spec.guest() instanceof Guest.Debian || spec.guest() instanceof Guest.Distro)
                             && (vmFolder != null && RootDisk.hasDisk(vmFolder)
                                     || SharedRoot.of(spec) != null);
-            bootCache = ownKernel ? null : BootCache.of(home, spec, accelerator.cpuKey());
+            // Only a bare guest is cached before it has seen the slots.
+boolean moved = !identity.slots().isEmpty() && !Preboot.isBare(spec);
+bootCache = ownKernel || moved ? null : BootCache.of(home, spec, accelerator.cpuKey());
         }
         return bootCache;
     }
@@ -151,7 +160,7 @@ public final class VmFactory implements AutoCloseable {
                 new MachineBuilder(config, accelerator.accelerator())
                         .firmwareDebug(io.err())
                         .networks(networks)
-                        .slots(spec.slots())
+                        .slots(spec.slots()).identity(identity)
                         .console(console)
                         .second(status);
         if (!config.devices(GpuConfig.class).isEmpty()) {

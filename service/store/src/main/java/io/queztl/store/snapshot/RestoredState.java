@@ -281,20 +281,32 @@ public final class RestoredState {
         if (first < 0) {
             checkBase(0);
         }
-        List<DeviceConfig> devices = new ArrayList<>(definition.devices());
         List<String> overlays = overlays(definition);
-        for (int i = 0; i < devices.size(); i++) {
-            if (devices.get(i) instanceof DiskConfig disk && overlays.contains(disk.location())) {
-                int index = overlays.indexOf(disk.location());
-                checkBase(index - first);
-                devices.set(i, disk.overlaid(folder.resolve(overlayName(index)).toString()));
-            }
-        }
-        return definition.with(
-                definition.name(), CloneSpec.onOwnRoot(definition.guest(), null), devices);
-    }
+for (DiskConfig disk : definition.devices(DiskConfig.class)) {
+if (overlays.contains(disk.location())) {
+checkBase(overlays.indexOf(disk.location()) - first);
+}
+}
+return withOverlays(definition).booting(CloneSpec.onOwnRoot(definition.guest(), null));
+}
 
-    private List<String> overlays(VmSpec definition) throws IOException {
+/** Returns a definition with the VM's overlays, if it has any, in place of its disks. */
+public VmSpec withOverlays(VmSpec definition) throws IOException {
+if (!exists()) {
+return definition;
+}
+List<String> overlays = overlays(definition);
+List<DeviceConfig> devices = new ArrayList<>(definition.devices());
+for (int i = 0; i < devices.size(); i++) {
+if (devices.get(i) instanceof DiskConfig disk && overlays.contains(disk.location())) {
+int index = overlays.indexOf(disk.location());
+devices.set(i, disk.overlaid(folder.resolve(overlayName(index)).toString()));
+}
+}
+return definition.toBuilder().devices(devices).build();
+}
+
+private List<String> overlays(VmSpec definition) throws IOException {
         return Files.exists(folder.resolve(OVERLAYS))
                 ? pinned()
                 : definition.devices(DiskConfig.class).stream()

@@ -1,5 +1,6 @@
 package io.queztl.gpu.clang;
 
+import io.queztl.linux.ConfinedStart;
 import io.queztl.linux.Confinement;
 import io.queztl.linux.LinuxException;
 import java.io.BufferedReader;
@@ -75,29 +76,8 @@ final class ConfinedShell implements AutoCloseable {
                 new ProcessBuilder("/bin/sh", "-c", SCRIPT).directory(folder.toFile());
         builder.redirectError(ProcessBuilder.Redirect.DISCARD).environment().clear();
         builder.environment().put("LD_LIBRARY_PATH", tools.libraries().toString());
-        // Starting a process searches all jars for a logger, and the JDK never retries a jar that
-        // the confined thread could not open. This search opens them first.
-        var _ = ClassLoader.getSystemResource("META-INF/services/java.lang.System$LoggerFinder");
-        FutureTask<Process> start =
-                new FutureTask<>(() -> {
-                    Confinement.ofThread(readable, writable);
-                    return builder.start();
-                });
-        Thread.ofPlatform().daemon().name("queztl-gpu-confine").start(start);
-        try {
-            process = start.get();
-        } catch (ExecutionException e) {
-            throw new IOException(
-                    e.getCause() instanceof LinuxException cause
-                            ? "the compiler cannot be confined (%s); use a Linux with Landlock, 5.13 or later"
-                                    .formatted(cause.getMessage())
-                            : "the compiler cannot be started: " + e.getCause(),
-                    e);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new IOException("interrupted", e);
-        }
-        commands = process.outputWriter();
+        process = ConfinedStart.of(builder, readable, writable, "the compiler");
+commands = process.outputWriter();
         statuses = process.inputReader();
     }
 

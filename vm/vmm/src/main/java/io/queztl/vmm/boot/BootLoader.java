@@ -16,7 +16,10 @@ import java.nio.file.Path;
  * file's headers; every file that cannot be booted causes a {@link BootException}.
  */
 public final class BootLoader {
-    private BootLoader() {}
+    /** Offsets in the BIOS data area. */
+private static final int EBDA_SEGMENT = 0x0e, LOW_MEMORY_KIB = 0x13;
+
+private BootLoader() {}
 
     /**
      * Loads the guest and says how to enter it.
@@ -35,6 +38,7 @@ public final class BootLoader {
             Bytes kernel = new Bytes(BootFile.map("kernel", request.kernel(), arena));
             BootEntry entry = load(request, kernel, memory);
             entry.writeTables(memory);
+writeBiosData(memory);
             return entry;
         } catch (InternalError e) {
             // What reading a mapped file that was truncated meanwhile, or a failing disk, ends in.
@@ -61,7 +65,13 @@ public final class BootLoader {
         }
     }
 
-    private static BootEntry load(BootRequest request, Bytes kernel, GuestMemory memory) {
+    /** Xen, for one, takes the end of low memory from there and not from its boot information. */
+private static void writeBiosData(GuestMemory memory) {
+memory.write16(Layout.BIOS_DATA + EBDA_SEGMENT, (int) (Layout.EBDA >> 4));
+memory.write16(Layout.BIOS_DATA + LOW_MEMORY_KIB, (int) (Layout.EBDA >> 10));
+}
+
+private static BootEntry load(BootRequest request, Bytes kernel, GuestMemory memory) {
         String name = request.kernel().toString();
         Protocol wanted = request.protocol();
         if (BzImage.matches(kernel)) {

@@ -1,5 +1,6 @@
 package io.queztl.vmm.builder;
 
+import io.queztl.vmm.config.MachineIdentity;
 import io.queztl.devices.irq.IoApic;
 import io.queztl.devices.irq.IrqRouter;
 import io.queztl.devices.irq.Pic;
@@ -125,6 +126,8 @@ final class Board {
 
     /** Null unless the machine is the target of a migration; set before devices are added. */
     @Nullable IncomingMachine incoming;
+
+MachineIdentity identity = MachineIdentity.NONE;
 
     /** The parts of the devices that the guest cannot see yet; see {@link MachineBuilder#bare}. */
     volatile Set<String> hiddenParts = Set.of();

@@ -1,5 +1,7 @@
 package io.queztl.vmm.builder;
 
+import io.queztl.vmm.acpi.Smbios;
+import java.util.UUID;
 import io.queztl.devices.firmware.FwCfg;
 import io.queztl.devices.firmware.Pflash;
 import io.queztl.devices.firmware.ShadowRam;
@@ -101,7 +103,12 @@ final class FirmwareDevices {
             String list = String.join("\n", bootOrder) + "\0";
             cfg.file("bootorder", list.getBytes(StandardCharsets.US_ASCII));
         }
-        Supplier<AcpiLinker> tables = () -> AcpiLinker.of(machine.withPci(pci(board, bridge)));
+        if (board.identity.uuid() instanceof UUID uuid) {
+byte[] structures = Smbios.structures(uuid);
+cfg.file("etc/smbios/smbios-anchor", Smbios.entry(structures));
+cfg.file("etc/smbios/smbios-tables", structures);
+}
+Supplier<AcpiLinker> tables = () -> AcpiLinker.of(machine.withPci(pci(board, bridge)));
         cfg.file(AcpiLinker.TABLES_FILE, TABLES_BYTES, () -> tables.get().tables());
         cfg.file(AcpiLinker.RSDP_FILE, RSDP_BYTES, () -> tables.get().rsdp());
         cfg.file(AcpiLinker.SCRIPT_FILE, SCRIPT_BYTES, () -> tables.get().script());

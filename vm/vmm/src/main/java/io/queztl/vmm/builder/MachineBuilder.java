@@ -1,5 +1,6 @@
 package io.queztl.vmm.builder;
 
+import io.queztl.vmm.config.MachineIdentity;
 import io.queztl.devices.StandardDevices;
 import io.queztl.devices.legacy.ResetControl;
 import io.queztl.devices.pci.PciHostBridge;
@@ -54,7 +55,8 @@ public final class MachineBuilder {
     private @Nullable Function<GpuConfig, ComputeService> gpus;
     private @Nullable IncomingMachine incoming;
     private @Nullable List<PciSlot> givenSlots;
-    private boolean bare;
+    private MachineIdentity identity = MachineIdentity.NONE;
+private boolean bare;
 
     /** Builds what {@code config} says, its CPUs made by {@code accelerator}. */
     public MachineBuilder(VmConfig config, Accelerator accelerator) {
@@ -139,7 +141,13 @@ public final class MachineBuilder {
         return this;
     }
 
-    /** Builds an empty machine for a migration to fill, instead of booting it. */
+    /** Gives the machine the addresses, slots and UUID of its earlier boots. */
+public MachineBuilder identity(MachineIdentity own) {
+identity = own;
+return this;
+}
+
+/** Builds an empty machine for a migration to fill, instead of booting it. */
     public MachineBuilder incoming(IncomingMachine machine) {
         incoming = machine;
         return this;
@@ -221,6 +229,7 @@ public final class MachineBuilder {
         memory.bootBytes(config.bootMemory());
         Board board = new Board(config, accelerator, memory, finder, closer);
         board.incoming = incoming;
+board.identity = identity;
         for (GpuConfig gpu : config.devices(GpuConfig.class)) {
             if (gpus == null) {
                 throw new VmException(
@@ -303,7 +312,7 @@ public final class MachineBuilder {
 
     private void load(AcpiMachine machine, Board board) {
         long rsdp = AcpiTables.write(board.memory, machine);
-        Smbios.write(board.memory);
+        Smbios.write(board.memory, identity.uuid());
         BootEntry entry = BootLoader.load(config.bootRequest().withRsdp(rsdp), board.memory);
         Vcpu boot = board.cpus.getFirst();
         boot.restore(entry.toCpuState(boot.state()));

@@ -1,5 +1,7 @@
 package io.queztl.vmm.builder;
 
+import io.queztl.vmm.config.DiskConfig;
+import java.util.Iterator;
 import io.queztl.devices.net.CapturingNetwork;
 import io.queztl.devices.net.LimitedNetwork;
 import io.queztl.devices.net.MacAddress;
@@ -20,11 +22,13 @@ final class NetworkDevices {
     private final Board board;
     private final PciSlots slots;
     private final StationAddresses addresses;
+private final Iterator<MacAddress> lasting;
 
     NetworkDevices(Board board, PciSlots slots) {
         this.board = board;
         this.slots = slots;
-        addresses = new StationAddresses(board.config);
+        addresses = new StationAddresses(board.config.devices(DiskConfig.class));
+lasting = board.identity.macs().iterator();
     }
 
     /**
@@ -55,7 +59,7 @@ final class NetworkDevices {
         } catch (IOException e) {
             throw failed(e);
         }
-        MacAddress next = addresses.next();
+        MacAddress next = lasting.hasNext() ? lasting.next() : addresses.next();
         MacAddress given = config.mac();
         MacAddress mac = given == null ? next : given;
         int queues = backend.queues();

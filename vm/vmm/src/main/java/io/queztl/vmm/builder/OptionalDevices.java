@@ -1,5 +1,8 @@
 package io.queztl.vmm.builder;
 
+import io.queztl.vmm.config.PciSlot;
+import java.util.HashMap;
+import java.util.Map;
 import io.queztl.devices.legacy.PvPanic;
 import io.queztl.devices.legacy.Watchdog;
 import io.queztl.devices.virtio.balloon.VirtioBalloon;
@@ -81,8 +84,12 @@ final class OptionalDevices {
      */
     void add(@Nullable SavedMachine saved) {
         slots.expect(countPciDevices(board.config));
-        for (DeviceConfig device : board.config.devices()) {
-            switch (device) {
+        Map<Class<?>, Integer> seen = new HashMap<>();
+for (DeviceConfig device : board.config.devices()) {
+int index = seen.getOrDefault(device.getClass(), 0);
+seen.put(device.getClass(), index + 1);
+slots.fixNext(board.identity.slot(device.getClass(), index));
+switch (device) {
                 case DiskConfig disk -> disks.add(disk);
                 case NetConfig net -> networks.add(net);
                 case ConsoleConfig terminal -> consoles.addTerminal(console);
@@ -105,16 +112,9 @@ final class OptionalDevices {
     private static int countPciDevices(VmConfig config) {
         int count = config.devices(PortConfig.class).isEmpty() ? 0 : 1;
         for (DeviceConfig device : config.devices()) {
-            count +=
-                    switch (device) {
-                        case DiskConfig _, NetConfig _, ConsoleConfig _, AgentConfig _ -> 1;
-                        case ShareConfig _, VsockConfig _, VfioConfig _, BalloonConfig _ -> 1;
-                        case GpuConfig _ -> config.devices(VsockConfig.class).isEmpty() ? 1 : 0;
-                        case DisplayConfig _ -> 3; // with a keyboard and a tablet
-                        case PortConfig _, WatchdogConfig _, PanicConfig _ -> 0;
-                    };
-        }
-        return count;
+            count += PciSlot.count(device, config.devices());
+}
+return count;
     }
 
     Disks disks() {

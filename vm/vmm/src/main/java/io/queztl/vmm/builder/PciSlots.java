@@ -1,5 +1,7 @@
 package io.queztl.vmm.builder;
 
+import java.util.HashSet;
+import java.util.Set;
 import io.queztl.devices.StandardDevices;
 import io.queztl.devices.pci.PciHostBridge;
 import io.queztl.devices.vfio.AssignedDevice;
@@ -48,13 +50,27 @@ final class PciSlots implements StandardDevices.Slots {
     private int shares;
     private @Nullable Occupant lastShare;
 
+/** The slots that the machine's identity gives to certain devices. */
+private final Set<Integer> reserved = new HashSet<>();
+
+/** That of the device that is being added; 0 for any. */
+private int fixed;
+
     private record Occupant(int slot, int number, VirtioPci function, Closer closer) {}
 
     PciSlots(Board board, PciHostBridge bridge, @Nullable List<PciSlot> given) {
         this.given = given;
         this.board = board;
         this.bridge = bridge;
-    }
+for (List<Integer> ofKind : board.identity.slots().values()) {
+reserved.addAll(ofKind);
+}
+}
+
+/** Sets the slot of the next device; 0 for the first free one after that of the last. */
+void fixNext(int slot) {
+fixed = slot;
+}
 
     /**
      * Puts a device into the next free slot; it is closed with the machine.
@@ -143,17 +159,28 @@ final class PciSlots implements StandardDevices.Slots {
     }
 
     private int take() {
-        if (next > Layout.PCI_LAST_SLOT) {
-            throw full();
-        }
-        return next++;
-    }
+int slot = fixed != 0 ? fixed : unreserved();
+fixed = 0;
+next = slot + 1;
+return slot;
+}
 
-    private int take(List<PciSlot> slots, String device) {
+private int unreserved() {
+int count = Layout.PCI_LAST_SLOT - Layout.PCI_FIRST_SLOT + 1;
+for (int i = 0; i < count; i++) {
+int slot = Layout.PCI_FIRST_SLOT + (next - Layout.PCI_FIRST_SLOT + i) % count;
+if (!reserved.contains(slot) && bridge.device(slot, 0) == null) {
+return slot;
+}
+}
+throw full();
+}
+
+private int take(List<PciSlot> slots, String device) {
         for (PciSlot each : slots) {
             if (each.device().equals(device) && bridge.device(each.slot(), 0) == null) {
-                next = each.slot();
-                return take();
+                fixed = each.slot();
+return take();
             }
         }
         throw new VmException(
@@ -210,8 +237,8 @@ final class PciSlots implements StandardDevices.Slots {
         return complete;
     }
 
-    boolean areGiven() {
-        return given != null;
+    /** Whether the devices may be elsewhere than slot after slot. */
+boolean areGiven() { return given != null || !reserved.isEmpty();
     }
 
     int slot(VirtioDevice device) {

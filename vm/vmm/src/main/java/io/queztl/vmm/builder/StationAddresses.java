@@ -1,5 +1,7 @@
 package io.queztl.vmm.builder;
 
+import java.util.List;
+import java.io.File;
 import io.queztl.devices.net.MacAddress;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.RbdName;
@@ -17,18 +19,18 @@ import org.jspecify.annotations.Nullable;
  * on it may tie its settings to the first address it saw, as cloud-init does for netplan. A VM
  * without such a disk gets random addresses.
  */
-final class StationAddresses {
+public final class StationAddresses {
     private static final Path MACHINE = Path.of("/etc/machine-id");
 
     private final @Nullable String disk;
     private int count;
 
-    StationAddresses(VmConfig config) {
-        disk =
-                config.devices(DiskConfig.class).stream()
+    /** Creates the addresses of a machine with these disks. */
+public StationAddresses(List<DiskConfig> disks) { disk = disks.stream()
                         .filter(each -> !each.readOnly() && each.format() != ImageFormat.NBD)
                         .findFirst()
-                        .map(StationAddresses::place)
+                        .filter(each -> !each.snapshot())
+.map(StationAddresses::place)
                         .orElse(null);
     }
 
@@ -39,7 +41,7 @@ final class StationAddresses {
             return RbdName.parse(disk.location()).path();
         }
         try {
-            Path file = Path.of(disk.location()).toRealPath();
+            Path file = Path.of(new File(disk.location()).getCanonicalPath());
             String machine =
                     Files.isReadable(MACHINE)
                             ? Files.readString(MACHINE, StandardCharsets.ISO_8859_1).strip()
@@ -51,7 +53,7 @@ final class StationAddresses {
     }
 
     /** The next card's. */
-    MacAddress next() {
+    public MacAddress next() {
         int card = count++;
         return disk == null ? MacAddress.random() : MacAddress.of(disk + "\0" + card);
     }

@@ -83,7 +83,12 @@ public record DiskConfig(
                 location, format, readOnly, other, writeThrough, overlay, snapshot, cdrom);
     }
 
-    /** Whether this is a CD-ROM drive. */
+    /** Returns a copy whose image is elsewhere. */
+public DiskConfig at(String other) {
+return new DiskConfig(other, format, readOnly, serial, writeThrough, overlay, snapshot, cdrom);
+}
+
+/** Whether this is a CD-ROM drive. */
     public boolean isDisc() {
         return cdrom != null;
     }
@@ -194,6 +199,9 @@ public record DiskConfig(
     }
 
     private static ImageFormat find(String location) {
+if (Images.recorded(location) == null && ForeignFormat.ofName(location) instanceof ForeignFormat foreign) {
+throw invalid(foreign.refusal(location));
+}
         @Nullable ImageFormat format;
         String why = "";
         try {

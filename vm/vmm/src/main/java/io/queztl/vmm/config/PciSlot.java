@@ -1,5 +1,6 @@
 package io.queztl.vmm.config;
 
+import java.util.List;
 import io.queztl.vmm.layout.Layout;
 
 /**
@@ -19,5 +20,20 @@ public record PciSlot(String device, int slot) {
                     "'slots' needs the names of devices, and slots from %d to %d."
                             .formatted(Layout.PCI_FIRST_SLOT, Layout.PCI_LAST_SLOT));
         }
+    }
+
+
+    /**
+     * Returns how many slots one of a machine's devices takes at its place in their order. All
+     * named ports share one slot, which comes last.
+     */
+    public static int count(DeviceConfig device, List<DeviceConfig> all) {
+        return switch (device) {
+            case DiskConfig _, NetConfig _, ConsoleConfig _, AgentConfig _ -> 1;
+            case ShareConfig _, VsockConfig _, VfioConfig _, BalloonConfig _ -> 1;
+            case GpuConfig _ -> all.stream().anyMatch(VsockConfig.class::isInstance) ? 0 : 1;
+            case DisplayConfig _ -> 3; // with a keyboard and a tablet
+            case PortConfig _, WatchdogConfig _, PanicConfig _ -> 0;
+        };
     }
 }

@@ -45,6 +45,9 @@ public final class Layout {
 
     // ---- what the boot loader writes into the first MiB
 
+    /** The BIOS data area. */
+    public static final long BIOS_DATA = 0x400;
+
     /** Boot GDT: null, unused, code 0x10, data 0x18, TSS 0x20. */
     public static final long BOOT_GDT = 0x500;
 

@@ -96,4 +96,17 @@
     <reg name="xmm15" bitsize="128" type="vec128"/>
     <reg name="mxcsr" bitsize="32" type="int" group="vector"/>
   </feature>
+  <feature name="org.gnu.gdb.i386.segments">
+    <reg name="fs_base" bitsize="64" type="int64"/>
+    <reg name="gs_base" bitsize="64" type="int64"/>
+  </feature>
+  <feature name="io.queztl.system">
+    <reg name="k_gs_base" bitsize="64" type="int64" group="system"/>
+    <reg name="cr0" bitsize="64" type="int64" group="system"/>
+    <reg name="cr2" bitsize="64" type="int64" group="system"/>
+    <reg name="cr3" bitsize="64" type="int64" group="system"/>
+    <reg name="cr4" bitsize="64" type="int64" group="system"/>
+    <reg name="cr8" bitsize="64" type="int64" group="system"/>
+    <reg name="efer" bitsize="64" type="int64" group="system"/>
+  </feature>
 </target>

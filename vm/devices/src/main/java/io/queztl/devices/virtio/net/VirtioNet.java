@@ -114,7 +114,7 @@ public final class VirtioNet extends VirtioDevice implements Snapshottable<Virti
         return new MacAddress(ownMac);
     }
 
-    /** Takes the address that the device had at the source of a migration; before it runs. */
+    /** Takes another address as its own, such as that at a migration's source; while paused. */
     public void adoptMac(MacAddress mac) {
         if (filter.mac() == ownMac) {
             filter(ReceiveFilter.open(mac.value()));

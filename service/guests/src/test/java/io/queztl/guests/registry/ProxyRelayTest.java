@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Ways through a SOCKS proxy, which here wants the password "b:c" and gives back what it gets. */
 @Timeout(60)
-class SocksRelayTest {
+class ProxyRelayTest {
     @TempDir Path folder = Path.of("");
     private ServerSocket proxy;
     private volatile int reason;
@@ -80,7 +80,7 @@ class SocksRelayTest {
         }
     }
 
-    private String connect(SocksRelay relay, String login, String sent) throws IOException {
+    private String connect(ProxyRelay relay, String login, String sent) throws IOException {
         try (Socket socket = new Socket()) {
             socket.connect(relay.address());
             String head =
@@ -95,7 +95,7 @@ class SocksRelayTest {
     @Test
     void bytes_goThrough_forWhoHasTheLoginOnly() throws Exception {
         InetSocketAddress address = (InetSocketAddress) proxy.getLocalSocketAddress();
-        try (SocksRelay relay = new SocksRelay(address, "a", "b:c")) {
+        try (ProxyRelay relay = new ProxyRelay(address, "a", "b:c")) {
             assertThat(connect(relay, relay.login(), "to and fro"))
                     .isEqualTo("HTTP/1.1 200 Connected\r\n\r\nto and fro");
             assertThat(asked).isEqualTo("r.invalid:443");

@@ -18,18 +18,24 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Connects Java's HTTP client, which supports only HTTP proxies, to a SOCKS proxy (RFC 1928, 1929).
- * It is an HTTP CONNECT proxy on the loopback address that requires its {@link #login}. The SOCKS
- * proxy resolves names.
+ * Connects Java's HTTP client to what it cannot reach by itself: a SOCKS proxy (RFC 1928, 1929), which
+ * also resolves names, or a certain address of a server. It is an HTTP proxy on the loopback address
+ * that requires its {@link #login}.
  */
-final class SocksRelay implements AutoCloseable {
+final class ProxyRelay implements AutoCloseable {
     private static final int MAX_HEAD_BYTES = 1 << 14;
     private static final int MAX_LOGIN_BYTES = 255;
     private static final int CONNECT_MILLIS = 20_000;
     private static final Pattern HEAD =
             Pattern.compile("CONNECT \\[?([^\\s\\]]{1,255}?)]?:([0-9]{1,5}) HTTP/1\\.1\r\n");
 
-    private final ServerSocket server;
+    private static final Pattern PLAIN = Pattern.compile("^([A-Z]+) http://[^/ ]+(/\\S* HTTP/1\\.1\r\n)");
+
+private final ServerSocket server;
+
+/** Whether {@link #proxy} is the server itself. */
+private final boolean direct;
+
     private final InetSocketAddress proxy;
     private final byte[] user;
     private final byte[] password;
@@ -38,11 +44,21 @@ final class SocksRelay implements AutoCloseable {
     private volatile String trouble = "";
 
     /**
-     * Starts the relay.
+     * Starts a relay to a SOCKS proxy.
      *
      * @param user for the SOCKS proxy; empty for no authentication
      */
-    SocksRelay(InetSocketAddress proxy, String user, String password) throws IOException {
+    ProxyRelay(InetSocketAddress proxy, String user, String password) throws IOException {
+this(proxy, user, password, false);
+}
+
+/** Starts a relay that sends every request to one address. */
+ProxyRelay(InetSocketAddress server) throws IOException {
+this(server, "", "", true);
+}
+
+private ProxyRelay(InetSocketAddress proxy, String user, String password, boolean direct) throws IOException {
+this.direct = direct;
         this.proxy = proxy;
         this.user = user.getBytes(StandardCharsets.UTF_8);
         this.password = password.getBytes(StandardCharsets.UTF_8);
@@ -96,18 +112,27 @@ final class SocksRelay implements AutoCloseable {
             DataInputStream in = new DataInputStream(client.getInputStream());
             String head = head(in);
             Matcher to = HEAD.matcher(head);
-            if (!to.lookingAt() || !head.contains(": " + login + "\r\n")) {
+            boolean tunnel = to.lookingAt();
+if (!(tunnel || direct && PLAIN.matcher(head).lookingAt()) || !head.contains(": " + login + "\r\n")) {
                 answer(client, "403 Forbidden");
                 return;
             }
             try {
-                connect(upstream, to.group(1), Integer.parseInt(to.group(2)));
+                if (direct) {
+upstream.connect(proxy, CONNECT_MILLIS);
+} else {
+connect(upstream, to.group(1), Integer.parseInt(to.group(2)));
+}
             } catch (IOException e) {
                 trouble = String.valueOf(e.getMessage());
                 answer(client, "502 Bad Gateway");
                 return;
             }
-            answer(client, "200 Connected");
+            if (tunnel) {
+answer(client, "200 Connected");
+} else {
+upstream.getOutputStream().write(forServer(head));
+}
             Thread back = Thread.ofVirtual().start(() -> relay(upstream, client));
             relay(client, upstream);
             back.join();
@@ -120,7 +145,12 @@ final class SocksRelay implements AutoCloseable {
         }
     }
 
-    private static String head(DataInputStream in) throws IOException {
+    /** Rewrites a request for a proxy. A second one on its connection would not be rewritten. */
+private static byte[] forServer(String head) {
+return PLAIN.matcher(head).replaceFirst("$1 $2Connection: close\r\n").replaceAll("(?im)^Proxy-Authorization:.*\r\n", "").getBytes(StandardCharsets.ISO_8859_1);
+}
+
+private static String head(DataInputStream in) throws IOException {
         StringBuilder head = new StringBuilder();
         while (head.indexOf("\r\n\r\n") < 0) {
             if (head.length() >= MAX_HEAD_BYTES) {
@@ -271,6 +301,6 @@ final class SocksRelay implements AutoCloseable {
         } catch (IOException e) {
             // The socket is no longer needed.
         }
-        sockets.forEach(SocksRelay::close);
+        sockets.forEach(ProxyRelay::close);
     }
 }
