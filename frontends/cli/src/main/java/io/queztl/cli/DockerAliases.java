@@ -71,9 +71,7 @@ final class DockerAliases {
                     "compose",
                     "container",
                     "diff",
-                    
                     "history",
-                    
                     "load",
                     "login",
                     "logout",

@@ -39,7 +39,8 @@ final class HiddenValues {
                             vm.log(),
                             vm.scheduling(),
                             vm.cannot(),
-                            vm.warnings(), null);
+                            vm.warnings(),
+                            null);
             case SnapshotDetails saved when !mayUse(caller, () -> host.checkSaved(saved.spec())) ->
                     saved.withSpec(hide(saved.spec()));
             case VmDefinition members

@@ -166,7 +166,8 @@ final class HostRule {
                                 change.limits())
                         .withHa(change.ha())
                         .withMaximum(change.maxCpus(), change.maxMemoryBytes())
-                        .withRestarts(change.restarts()).adding(added)
+                        .withRestarts(change.restarts())
+                        .adding(added)
                         .removing(change.remove());
         if (!change.equals(harmless)) {
             throw denied(change.storage() == null ? "this kind of update" : change.storage());

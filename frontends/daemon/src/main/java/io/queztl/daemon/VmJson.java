@@ -86,7 +86,8 @@ final class VmJson {
         Long maxCpus = body.numberOrNull("maxCpus");
         String maxMemory = body.textOrNull("maxMemory");
         Boolean restarts = body.get("restarts") == null ? null : body.flag("restarts");
-String ha = body.textOrNull("ha"); DeviceSet add = devices(body.objectOrNull("add"));
+        String ha = body.textOrNull("ha");
+        DeviceSet add = devices(body.objectOrNull("add"));
         DeviceSet remove = devices(body.objectOrNull("remove"));
         String storage = body.textOrNull("storage");
         body.finish();
@@ -104,7 +105,8 @@ String ha = body.textOrNull("ha"); DeviceSet add = devices(body.objectOrNull("ad
                 remove,
                 storage,
                 maxCpus,
-                size("maxMemory", maxMemory), restarts);
+                size("maxMemory", maxMemory),
+                restarts);
     }
 
     private static @Nullable Long size(String member, @Nullable String text) {

@@ -158,7 +158,7 @@ public record VmRequest(
             spec.limits(MemberErrors.parse("limits", () -> Limits.NONE.parse(rates)));
         }
         spec.restarts(guest.isWholeSystem());
-if (!(guest instanceof Guest.Firmware)) {
+        if (!(guest instanceof Guest.Firmware)) {
             spec.agent();
         }
         spec.cpus(cpus)

@@ -1,9 +1,9 @@
 package io.queztl.api;
 
-import io.queztl.vmm.config.DiskConfig;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.RecordJson;
+import io.queztl.vmm.config.DiskConfig;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -25,15 +25,16 @@ public record VmDetails(
         @Nullable String log,
         @Nullable String scheduling,
         @Nullable Map<String, String> cannot,
-        @Nullable List<Warning> warnings, @Nullable Machine machine) {
-/**
- * What the VM has beyond its definition.
- *
- * @param uuid that of SMBIOS; null for none
- * @param macs the addresses of its interfaces, in order
- * @param disks those that it really uses, with absolute paths on its node
- */
-public record Machine(@Nullable String uuid, List<String> macs, List<DiskConfig> disks) {}
+        @Nullable List<Warning> warnings,
+        @Nullable Machine machine) {
+    /**
+     * What the VM has beyond its definition.
+     *
+     * @param uuid that of SMBIOS; null for none
+     * @param macs the addresses of its interfaces, in order
+     * @param disks those that it really uses, with absolute paths on its node
+     */
+    public record Machine(@Nullable String uuid, List<String> macs, List<DiskConfig> disks) {}
 
     /**
      * A failure that Queztl has continued after.
@@ -68,9 +69,9 @@ public record Machine(@Nullable String uuid, List<String> macs, List<DiskConfig>
             }
         }
         if (machine != null) {
-members.put("machine", RecordJson.PLAIN.write(machine));
-}
-if (cannot != null && !cannot.isEmpty()) {
+            members.put("machine", RecordJson.PLAIN.write(machine));
+        }
+        if (cannot != null && !cannot.isEmpty()) {
             members.put("cannot", new TreeMap<>(cannot));
         }
         if (scheduling != null) {

@@ -29,7 +29,8 @@ public record VmUpdate(
         DeviceSet remove,
         @Nullable String storage,
         @Nullable Long maxCpus,
-        @Nullable Long maxMemoryBytes, @Nullable Boolean restarts) {
+        @Nullable Long maxMemoryBytes,
+        @Nullable Boolean restarts) {
     /** Changes nothing. */
     public static final VmUpdate NONE = new VmUpdate(null, null, null, null, null);
 
@@ -59,7 +60,11 @@ public record VmUpdate(
                 limits,
                 ha,
                 DeviceSet.NONE,
-                DeviceSet.NONE, null, null, null, null);
+                DeviceSet.NONE,
+                null,
+                null,
+                null,
+                null);
     }
 
     /** Returns a copy that also adds devices. */
@@ -75,7 +80,8 @@ public record VmUpdate(
                 remove,
                 storage,
                 maxCpus,
-                maxMemoryBytes, restarts);
+                maxMemoryBytes,
+                restarts);
     }
 
     /** Returns a copy that also removes devices. */
@@ -91,7 +97,8 @@ public record VmUpdate(
                 other,
                 storage,
                 maxCpus,
-                maxMemoryBytes, restarts);
+                maxMemoryBytes,
+                restarts);
     }
 
     /** Returns a copy that also moves the root disk. */
@@ -107,7 +114,8 @@ public record VmUpdate(
                 remove,
                 other,
                 maxCpus,
-                maxMemoryBytes, restarts);
+                maxMemoryBytes,
+                restarts);
     }
 
     /** Whether it adds or removes anything. */
@@ -128,7 +136,8 @@ public record VmUpdate(
                 remove,
                 storage,
                 maxCpus,
-                maxMemoryBytes, restarts);
+                maxMemoryBytes,
+                restarts);
     }
 
     /** Returns a copy that also renames the VM. */
@@ -144,7 +153,8 @@ public record VmUpdate(
                 remove,
                 storage,
                 maxCpus,
-                maxMemoryBytes, restarts);
+                maxMemoryBytes,
+                restarts);
     }
 
     /** Returns a copy that also sets the restart policy. */
@@ -160,7 +170,8 @@ public record VmUpdate(
                 remove,
                 storage,
                 maxCpus,
-                maxMemoryBytes, restarts);
+                maxMemoryBytes,
+                restarts);
     }
 
     /** Returns a copy that also sets vCPUs and memory. */
@@ -176,7 +187,8 @@ public record VmUpdate(
                 remove,
                 storage,
                 maxCpus,
-                maxMemoryBytes, restarts);
+                maxMemoryBytes,
+                restarts);
     }
 
     /** Returns a copy that also sets the maximums. */
@@ -192,7 +204,8 @@ public record VmUpdate(
                 remove,
                 storage,
                 otherCpus,
-                otherMemoryBytes, restarts);
+                otherMemoryBytes,
+                restarts);
     }
 
     /** Whether it sets a maximum. */
@@ -213,12 +226,24 @@ public record VmUpdate(
                 remove,
                 storage,
                 maxCpus,
-                maxMemoryBytes, restarts);
+                maxMemoryBytes,
+                restarts);
     }
 
-
-/** Returns a copy that also sets what a reboot does. */
-public VmUpdate withRestarts(@Nullable Boolean other) {
-return new VmUpdate(name, restart, cpus, memoryBytes, limits, ha, add, remove, storage, maxCpus, maxMemoryBytes, other);
-}
+    /** Returns a copy that also sets what a reboot does. */
+    public VmUpdate withRestarts(@Nullable Boolean other) {
+        return new VmUpdate(
+                name,
+                restart,
+                cpus,
+                memoryBytes,
+                limits,
+                ha,
+                add,
+                remove,
+                storage,
+                maxCpus,
+                maxMemoryBytes,
+                other);
+    }
 }

@@ -1,12 +1,12 @@
 package io.queztl.node;
 
-import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.api.RestoreOptions;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.guests.oci.ImageMetadata;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.store.snapshot.CloneSpec;
@@ -69,8 +69,9 @@ final class Cloner {
                             manifest.spec(),
                             guest,
                             new RestoredState.Resume(identity, List.of()));
-                    new StoredIdentity(node.home(), vm).inheritSlots(manifest.spec(), definition.spec());
-if (guest instanceof Guest.Kernel && !manifest.trusted()) {
+                    new StoredIdentity(node.home(), vm)
+                            .inheritSlots(manifest.spec(), definition.spec());
+                    if (guest instanceof Guest.Kernel && !manifest.trusted()) {
                         state.markUntrusted();
                     }
                     if (guest instanceof Guest.Image image) {

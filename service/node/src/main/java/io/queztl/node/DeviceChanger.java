@@ -1,14 +1,14 @@
 package io.queztl.node;
 
-import io.queztl.api.spec.VmSpec;
-import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.api.VmUpdate;
 import io.queztl.api.control.Operation;
+import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
+import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.linux.Reasons;
 import io.queztl.store.snapshot.RestoredState;
@@ -29,13 +29,13 @@ final class DeviceChanger {
     private final LocalNode node;
     private final Home home;
     private final StoredVm vm;
-private final StoredIdentity identity;
+    private final StoredIdentity identity;
 
     DeviceChanger(LocalNode node, StoredVm vm) {
         this.node = node;
         this.vm = vm;
         home = node.home();
-identity = new StoredIdentity(home, vm);
+        identity = new StoredIdentity(home, vm);
     }
 
     void apply(VmUpdate change) {
@@ -64,15 +64,16 @@ identity = new StoredIdentity(home, vm);
             }
         }
         VmSpec before = stored();
-RestoredState.of(vm.folder()).pinOverlays(before);
-if (!plan.steps().isEmpty()) {
-identity.fixSlots(before);
-}
-return plan; }
+        RestoredState.of(vm.folder()).pinOverlays(before);
+        if (!plan.steps().isEmpty()) {
+            identity.fixSlots(before);
+        }
+        return plan;
+    }
 
-private VmSpec stored() {
-return VmSpecJson.read(vm.description(), home);
-}
+    private VmSpec stored() {
+        return VmSpecJson.read(vm.description(), home);
+    }
 
     private void requireOnThisNode(DevicePlan.Add add) {
         if (add.device() instanceof DiskConfig disk
@@ -94,21 +95,21 @@ return VmSpecJson.read(vm.description(), home);
         try (VmLock lock = VmLock.take(vm)) {
             DevicePlan plan = prepare(change);
             VmSpec spec = stored();
-lock.writeDescription(VmSpecJson.write(plan.spec(), home));
-for (DevicePlan.Step step : plan.steps()) {
-if (step instanceof DevicePlan.Remove remove) {
-new RemovedDisks(home, vm).rescue(remove, plan.spec());
-identity.removed(spec, remove.position());
-spec = spec.withoutDevice(remove.position());
-}
-}
-if (!plan.steps().isEmpty()) {
-identity.added(plan.spec(), 0);
-}
-}
-}
+            lock.writeDescription(VmSpecJson.write(plan.spec(), home));
+            for (DevicePlan.Step step : plan.steps()) {
+                if (step instanceof DevicePlan.Remove remove) {
+                    new RemovedDisks(home, vm).rescue(remove, plan.spec());
+                    identity.removed(spec, remove.position());
+                    spec = spec.withoutDevice(remove.position());
+                }
+            }
+            if (!plan.steps().isEmpty()) {
+                identity.added(plan.spec(), 0);
+            }
+        }
+    }
 
-private void applyRunning(VmUpdate change) throws IOException {
+    private void applyRunning(VmUpdate change) throws IOException {
         DevicePlan plan = prepare(change);
         GuestHotplug guest = new GuestHotplug(node, vm, plan.spec());
         for (DevicePlan.Step step : plan.steps()) {
@@ -174,7 +175,8 @@ private void applyRunning(VmUpdate change) throws IOException {
                     : e;
         }
         identity.added(stored(), slot);
-try { guest.adopt(slot, add.device(), add.mount());
+        try {
+            guest.adopt(slot, add.device(), add.mount());
         } catch (CommandException e) {
             try {
                 int last = stored().devices().size() - 1;
@@ -193,14 +195,17 @@ try { guest.adopt(slot, add.device(), add.mount());
     private void detach(DevicePlan.Remove remove, GuestHotplug guest) throws IOException {
         int slot = node.call(vm.id(), new Operation.DeviceSlot(remove.position())).slot();
         VmSpec before = stored();
-guest.release(slot, remove.mount());
+        guest.release(slot, remove.mount());
         try {
             node.call(vm.id(), new Operation.DeviceDetach(remove.position()));
         } catch (CommandException e) {
             try {
                 guest.adopt(slot, remove.device(), remove.mount());
             } catch (CommandException gone) {
-                e.addSuppressed(gone); } throw e; }
-identity.removed(before, remove.position());
+                e.addSuppressed(gone);
+            }
+            throw e;
+        }
+        identity.removed(before, remove.position());
     }
 }

@@ -1,10 +1,5 @@
 package io.queztl.node;
 
-import io.queztl.linux.Log;
-import java.util.Objects;
-import io.queztl.guests.identity.DisksInUse;
-import io.queztl.vmm.config.MachineIdentity;
-import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.api.HostUsage;
 import io.queztl.api.Node;
 import io.queztl.api.SnapshotService;
@@ -33,6 +28,9 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
+import io.queztl.guests.identity.DisksInUse;
+import io.queztl.guests.identity.StoredIdentity;
+import io.queztl.linux.Log;
 import io.queztl.node.migration.LocalMigrations;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.Restarts;
@@ -41,10 +39,12 @@ import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmRun;
 import io.queztl.store.vm.VmStore;
+import io.queztl.vmm.config.MachineIdentity;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -191,10 +191,14 @@ public final class LocalNode implements Node {
                     "an auto-removed VM exists only while it runs; run it instead of creating it.");
         }
         check(definition);
-        return StoredDefinition.<E>create(home, id, definition, vm -> {
-new StoredIdentity(home, vm).create(definition.spec().guest());
-filling.fill(vm);
-});
+        return StoredDefinition.<E>create(
+                home,
+                id,
+                definition,
+                vm -> {
+                    new StoredIdentity(home, vm).create(definition.spec().guest());
+                    filling.fill(vm);
+                });
     }
 
     private void check(VmDefinition definition) {
@@ -484,18 +488,24 @@ filling.fill(vm);
                 definition,
                 stored.log().toString(),
                 null,
-                NodeFacts.cannot(home, definition, stored), warnings, machine(stored, definition.spec())); }
+                NodeFacts.cannot(home, definition, stored),
+                warnings,
+                machine(stored, definition.spec()));
+    }
 
-/** Returns null if a file is damaged; the next start reports that. */
-private VmDetails.@Nullable Machine machine(StoredVm vm, VmSpec spec) {
-try {
-MachineIdentity identity = new StoredIdentity(home, vm).ofNextBoot(spec);
-return new VmDetails.Machine(Objects.toString(identity.uuid(), null), identity.macs().stream().map(String::valueOf).toList(), DisksInUse.of(home, vm, spec));
-} catch (IOException | CommandException e) {
-Log.debug(LocalNode.class, "the identity and disks of a VM", e);
-return null;
-}
-}
+    /** Returns null if a file is damaged; the next start reports that. */
+    private VmDetails.@Nullable Machine machine(StoredVm vm, VmSpec spec) {
+        try {
+            MachineIdentity identity = new StoredIdentity(home, vm).ofNextBoot(spec);
+            return new VmDetails.Machine(
+                    Objects.toString(identity.uuid(), null),
+                    identity.macs().stream().map(String::valueOf).toList(),
+                    DisksInUse.of(home, vm, spec));
+        } catch (IOException | CommandException e) {
+            Log.debug(LocalNode.class, "the identity and disks of a VM", e);
+            return null;
+        }
+    }
 
     @Override
     public List<VmInfo> list(boolean all) throws IOException {

@@ -1,6 +1,5 @@
 package io.queztl.node;
 
-import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.api.ForkOptions;
 import io.queztl.api.StopOptions;
 import io.queztl.api.VmDefinition;
@@ -14,6 +13,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.devices.net.user.PortForward;
+import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.guests.oci.ImageMetadata;
 import io.queztl.guests.oci.RootDisk;
 import io.queztl.images.disk.ImageFormat;
@@ -78,7 +78,7 @@ final class Rollback {
                         .copyImageMetadata(manifest, image.image(), vm, progress);
             }
             new StoredIdentity(node.home(), vm).record();
-node.stop(vm.id(), StopOptions.DISCARD);
+            node.stop(vm.id(), StopOptions.DISCARD);
             try (VmLock _ = VmLock.take(vm)) {
                 next.commit();
                 RootDisk.deleteSuperseded(vm.folder());

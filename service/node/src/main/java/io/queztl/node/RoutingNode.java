@@ -114,7 +114,8 @@ public abstract class RoutingNode implements Node {
                             found.log(),
                             found.scheduling(),
                             found.cannot(),
-                            found.warnings(), found.machine());
+                            found.warnings(),
+                            found.machine());
                 });
     }
 

@@ -80,13 +80,15 @@ final class VmUpdater {
             }
         }
         if (stored != null && change.restarts() instanceof Boolean restarts) {
-try (VmLock lock = VmLock.take(stored)) {
-VmDefinition old = StoredDefinition.read(stored, home); VmDefinition after = old.withSpec(old.spec().toBuilder().restarts(restarts).build());
-after.validate();
-lock.writeDescription(VmSpecJson.write(after.spec(), home));
-}
-}
-if (stored != null && restart != null) {
+            try (VmLock lock = VmLock.take(stored)) {
+                VmDefinition old = StoredDefinition.read(stored, home);
+                VmDefinition after =
+                        old.withSpec(old.spec().toBuilder().restarts(restarts).build());
+                after.validate();
+                lock.writeDescription(VmSpecJson.write(after.spec(), home));
+            }
+        }
+        if (stored != null && restart != null) {
             store.change(stored, metadata -> metadata.with(restart));
         }
         if (stored != null && !stored.definitionRevision().equals(before)) {
@@ -109,16 +111,18 @@ if (stored != null && restart != null) {
     private @Nullable StoredVm target(String vm, VmUpdate change) {
         boolean prefersPersistent =
                 change.restart() != null
-                        || change.ha() != null || change.restarts() != null || change.changesDevices()
+                        || change.ha() != null
+                        || change.restarts() != null
+                        || change.changesDevices()
                         || change.changesMaximum()
                         || change.name() != null && catalog.store().find(vm) != null;
         return !prefersPersistent && catalog.isTransient(vm) ? null : catalog.persistent(vm);
     }
 
     private void checkRunning(StoredVm vm, VmUpdate change) {
-if (change.restarts() != null) {
-throw DevicePlan.refused(vm, "--on-reboot cannot change while it runs; stop it first");
-}
+        if (change.restarts() != null) {
+            throw DevicePlan.refused(vm, "--on-reboot cannot change while it runs; stop it first");
+        }
         if (change.changesMaximum()) {
             throw DevicePlan.refused(
                     vm, "--max-cpus and --max-memory cannot change while it runs; stop it first");

@@ -17,21 +17,27 @@ public final class ConfinedStart {
      * @param name what messages call the program
      * @throws IOException if the host cannot confine or start it
      */
-    public static Process of(ProcessBuilder builder, List<Path> readable, List<Path> writable, String name) throws IOException {
+    public static Process of(
+            ProcessBuilder builder, List<Path> readable, List<Path> writable, String name)
+            throws IOException {
         // Starting a process searches all jars for a logger, and the JDK never retries a jar that
         // the confined thread could not open. This search opens them first.
         var _ = ClassLoader.getSystemResource("META-INF/services/java.lang.System$LoggerFinder");
-        FutureTask<Process> start = new FutureTask<>(() -> {
-            Confinement.ofThread(readable, writable);
-            return builder.start();
-        });
+        FutureTask<Process> start =
+                new FutureTask<>(() -> {
+                    Confinement.ofThread(readable, writable);
+                    return builder.start();
+                });
         Thread.ofPlatform().daemon().name("queztl-confine").start(start);
         try {
             return start.get();
         } catch (ExecutionException e) {
-            throw new IOException(e.getCause() instanceof LinuxException cause
-                    ? "%s cannot be confined (%s); use a Linux with Landlock, 5.13 or later".formatted(name, cause.getMessage())
-                    : name + " cannot be started: " + e.getCause(), e);
+            throw new IOException(
+                    e.getCause() instanceof LinuxException cause
+                            ? "%s cannot be confined (%s); use a Linux with Landlock, 5.13 or later"
+                                    .formatted(name, cause.getMessage())
+                            : name + " cannot be started: " + e.getCause(),
+                    e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IOException("interrupted", e);

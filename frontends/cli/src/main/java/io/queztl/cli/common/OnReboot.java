@@ -11,7 +11,9 @@ public final class OnReboot {
         return switch (value) {
             case "restart" -> true;
             case "end" -> false;
-            default -> throw CommandException.usage("--on-reboot takes 'restart' or 'end', not '%s'.".formatted(value));
+            default ->
+                    throw CommandException.usage(
+                            "--on-reboot takes 'restart' or 'end', not '%s'.".formatted(value));
         };
     }
 }

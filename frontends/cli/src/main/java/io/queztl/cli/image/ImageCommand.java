@@ -1,6 +1,5 @@
 package io.queztl.cli.image;
 
-import io.queztl.vmm.config.ForeignFormat;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
@@ -20,6 +19,7 @@ import io.queztl.images.disk.Images;
 import io.queztl.images.disk.NbdServer;
 import io.queztl.linux.Reasons;
 import io.queztl.runner.ExitStatus;
+import io.queztl.vmm.config.ForeignFormat;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.net.InetAddress;
@@ -109,10 +109,12 @@ public final class ImageCommand extends CommandGroup {
             throw new CommandException(
                     ErrorCode.BAD_IMAGE, "the image " + path + " does not exist.");
         }
-        if (Images.recorded(path) == null && ForeignFormat.ofName(path) instanceof ForeignFormat foreign) {
-throw CommandException.usage(foreign.refusal(path));
-}
-ImageFormat format; String why =
+        if (Images.recorded(path) == null
+                && ForeignFormat.ofName(path) instanceof ForeignFormat foreign) {
+            throw CommandException.usage(foreign.refusal(path));
+        }
+        ImageFormat format;
+        String why =
                 "the format of " + path + " is not recorded, and its extension does not show it";
         try {
             format = FormatRule.find(path);

@@ -1,8 +1,8 @@
 package io.queztl.cli.run;
 
-import io.queztl.vmm.config.ForeignFormat;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.vmm.config.ForeignFormat;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -39,9 +39,12 @@ final class FileAsImage {
             }
             String advice =
                     kernel
-                            ? "boot it with 'queztl run --kernel %s'".formatted(name) : ForeignFormat.ofName(name) != null || name.matches(".*\\.ov[af]") ? "make a VM of it with 'queztl import %s'".formatted(name) : ("boot it with 'queztl run --boot disk --disk %s,format=%s', or with"
-                                            + " --firmware seabios or ovmf instead of --boot disk")
-                                    .formatted(name, isQcow(file) ? "qcow2" : "raw");
+                            ? "boot it with 'queztl run --kernel %s'".formatted(name)
+                            : ForeignFormat.ofName(name) != null || name.matches(".*\\.ov[af]")
+                                    ? "make a VM of it with 'queztl import %s'".formatted(name)
+                                    : ("boot it with 'queztl run --boot disk --disk %s,format=%s', or with"
+                                                    + " --firmware seabios or ovmf instead of --boot disk")
+                                            .formatted(name, isQcow(file) ? "qcow2" : "raw");
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
                     "%s is a file, not the name of an OCI image; %s.".formatted(name, advice));

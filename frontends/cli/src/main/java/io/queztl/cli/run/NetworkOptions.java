@@ -18,7 +18,8 @@ final class NetworkOptions {
             names = {"--net", "--network"},
             paramLabel = NetConfig.SYNTAX,
             description =
-                    "a network interface; repeatable (eth0, eth1 and so on); an IMAGE or a whole system" + " defaults to '--net user', and '--net none' removes that")
+                    "a network interface; repeatable (eth0, eth1 and so on); an IMAGE or a whole system"
+                            + " defaults to '--net user', and '--net none' removes that")
     private List<String> nets = new ArrayList<>();
 
     @Option(

@@ -1,6 +1,5 @@
 package io.queztl.cli.run;
 
-import io.queztl.cli.common.OnReboot;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmDefinitionJson;
 import io.queztl.api.spec.AcceleratorChoice;
@@ -16,6 +15,7 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.CpuAmount;
+import io.queztl.cli.common.OnReboot;
 import io.queztl.cli.common.Version;
 import io.queztl.guests.kernel.KernelCommandLine;
 import io.queztl.guests.kernel.KernelStore;
@@ -112,10 +112,15 @@ public final class RunCommand implements Callable<Integer> {
                             + " with 'queztl kernel use')")
     private @Nullable Path kernel;
 
-    @Option(names = "--kernel-modules", paramLabel = "FOLDER", description = "the modules of the --kernel FILE, such as /lib/modules/RELEASE; the stock guest or IMAGE loads its drivers from there")
-private @Nullable Path kernelModules;
+    @Option(
+            names = "--kernel-modules",
+            paramLabel = "FOLDER",
+            description =
+                    "the modules of the --kernel FILE, such as /lib/modules/RELEASE; the stock guest or IMAGE loads its drivers from there")
+    private @Nullable Path kernelModules;
 
-@Option( names = "--initrd",
+    @Option(
+            names = "--initrd",
             paramLabel = "FILE",
             description = "initial RAM disk; default: the stock guest's, or none with --kernel")
     private @Nullable Path initrd;
@@ -198,9 +203,9 @@ private @Nullable Path kernelModules;
             paramLabel = "restart|end",
             description =
                     "when the guest reboots: restart it, or exit with status 6 (default: 'restart' for a whole system with -d, else 'end')")
-private @Nullable String onReboot;
+    private @Nullable String onReboot;
 
-@Option(
+    @Option(
             names = "--cold",
             description = "boot the guest, even if an earlier run has cached a snapshot of it")
     private boolean cold;
@@ -387,9 +392,9 @@ private @Nullable String onReboot;
     }
 
     private VmDefinition fromOptions() {
-if (kernelModules != null) {
-importKernel(kernelModules);
-}
+        if (kernelModules != null) {
+            importKernel(kernelModules);
+        }
         if (guestOptions.hasDistro()) {
             // The warnings follow in definition().
             OptionTable.check(typed(), OptionTable.Kind.DISTRO, _ -> {});
@@ -413,17 +418,24 @@ importKernel(kernelModules);
     }
 
     /** Stores the kernel with its drivers, and from then on names it like any stored kernel. */
-private void importKernel(Path modules) {
-if (kernel == null || kernelName() != null || initrd != null || hasOwnSystem() || guestOptions.hasDistro()) {
-throw CommandException.usage("--kernel-modules needs --kernel FILE, and the stock guest or an IMAGE; leave it out.");
-}
-if (!Files.isDirectory(modules)) {
-throw CommandException.usage("--kernel-modules: %s is not a folder; name one such as /lib/modules/RELEASE.".formatted(modules));
-}
-kernel = Path.of(KernelStore.of(home).addOnce(kernel, modules.toAbsolutePath()).name());
-}
+    private void importKernel(Path modules) {
+        if (kernel == null
+                || kernelName() != null
+                || initrd != null
+                || hasOwnSystem()
+                || guestOptions.hasDistro()) {
+            throw CommandException.usage(
+                    "--kernel-modules needs --kernel FILE, and the stock guest or an IMAGE; leave it out.");
+        }
+        if (!Files.isDirectory(modules)) {
+            throw CommandException.usage(
+                    "--kernel-modules: %s is not a folder; name one such as /lib/modules/RELEASE."
+                            .formatted(modules));
+        }
+        kernel = Path.of(KernelStore.of(home).addOnce(kernel, modules.toAbsolutePath()).name());
+    }
 
-private VmDefinition fromFile(Path file) {
+    private VmDefinition fromFile(Path file) {
         List<String> others =
                 typed().stream()
                         .filter(name -> !WITH_SPEC.contains(name) && !name.startsWith("--health-"))
@@ -464,14 +476,15 @@ private VmDefinition fromFile(Path file) {
                             + " mount TAG in the guest.");
         }
         firmware.check(files || kernel != null || append != null || exec != null || unpackInitrd);
-        if (guestOptions.named() || ownSystem) { devices.connectByDefault();
+        if (guestOptions.named() || ownSystem) {
+            devices.connectByDefault();
         }
         if (!ownSystem && !files && guestOptions.hasAgentIfDetached()) {
             devices.enableAgent();
         }
         SpecResolver resolver = new SpecResolver(home);
         Guest guest = guest();
-return VmSpec.builder(guest)
+        return VmSpec.builder(guest)
                 .name(control.name())
                 .cpus(cpus.count() * perNode("--cpus"))
                 .memoryBytes(MemorySize.parse(memory) * perNode("--memory"))
@@ -553,10 +566,12 @@ return VmSpec.builder(guest)
     }
 
     private boolean restarts(Guest guest) {
-return onReboot != null ? OnReboot.restarts(onReboot) : guestOptions.detached() && guest.isWholeSystem() && nodes.layout() == null;
-}
+        return onReboot != null
+                ? OnReboot.restarts(onReboot)
+                : guestOptions.detached() && guest.isWholeSystem() && nodes.layout() == null;
+    }
 
-private DebugOptions.Check check() {
+    private DebugOptions.Check check() {
         if (check == null) {
             return DebugOptions.Check.NONE;
         }

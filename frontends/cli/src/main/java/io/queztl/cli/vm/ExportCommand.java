@@ -15,9 +15,16 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
 /** {@code queztl export}: writes a stopped VM out for another hypervisor. */
-@Command(name = "export", description = "Writes a stopped whole system into a new folder: its disks as qcow2 files that need no others, its UEFI variables, and a script that boots it in QEMU.", mixinStandardHelpOptions = true)
+@Command(
+        name = "export",
+        description =
+                "Writes a stopped whole system into a new folder: its disks as qcow2 files that need no others, its UEFI variables, and a script that boots it in QEMU.",
+        mixinStandardHelpOptions = true)
 final class ExportCommand extends NodeCommand {
-    @Parameters(index = "0", paramLabel = "NAME", description = "a VM of this node; 'queztl ps -a' lists them")
+    @Parameters(
+            index = "0",
+            paramLabel = "NAME",
+            description = "a VM of this node; 'queztl ps -a' lists them")
     private String name = "";
 
     @Parameters(index = "1", paramLabel = "FOLDER", description = "the folder to create")
@@ -30,12 +37,18 @@ final class ExportCommand extends NodeCommand {
     @Override
     public Integer call() {
         if (!(VmStore.of(home).find(node().resolve(name).persistentId()) instanceof StoredVm vm)) {
-            throw new CommandException(ErrorCode.CONFLICT, "cannot export VM '%s', which is on another node; run the command there.".formatted(name));
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "cannot export VM '%s', which is on another node; run the command there."
+                            .formatted(name));
         }
         try {
             VmExport.write(home, vm, folder, io.err()::println);
         } catch (IOException e) {
-            throw new CommandException(ErrorCode.HOST_FAILURE, "cannot export VM '%s': %s.".formatted(name, Reasons.withFile(e)), e);
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "cannot export VM '%s': %s.".formatted(name, Reasons.withFile(e)),
+                    e);
         }
         io.lines().println(folder.resolve(VmExport.SCRIPT));
         return ExitStatus.OK;

@@ -1,7 +1,7 @@
 package io.queztl.cli.vm;
 
-import io.queztl.api.VmInfo;
 import io.queztl.api.VmDefinition;
+import io.queztl.api.VmInfo;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
@@ -33,27 +33,53 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** {@code queztl import}: makes a stopped VM of another hypervisor's. */
-@Command(name = "import", description = "Creates a stopped VM from an OVA or OVF, a libvirt domain (.xml), a Proxmox VM's configuration (.conf), or a VMDK, VHDX, VDI, qcow2 or raw disk. The disks are copied, and what cannot be kept is listed.", mixinStandardHelpOptions = true, sortOptions = false)
+@Command(
+        name = "import",
+        description =
+                "Creates a stopped VM from an OVA or OVF, a libvirt domain (.xml), a Proxmox VM's configuration (.conf), or a VMDK, VHDX, VDI, qcow2 or raw disk. The disks are copied, and what cannot be kept is listed.",
+        mixinStandardHelpOptions = true,
+        sortOptions = false)
 final class ImportCommand extends NodeCommand {
     @Parameters(index = "0", paramLabel = "FILE", description = "the archive, description or disk")
     private Path source = Path.of("");
 
-    @Option(names = "--name", paramLabel = "NAME", description = "the VM's name (default: the source's)")
+    @Option(
+            names = "--name",
+            paramLabel = "NAME",
+            description = "the VM's name (default: the source's)")
     private @Nullable String name;
 
-    @Option(names = "--disks", paramLabel = "FOLDER", description = "the folder with the disks of a libvirt or Proxmox VM (default: that of FILE)")
+    @Option(
+            names = "--disks",
+            paramLabel = "FOLDER",
+            description =
+                    "the folder with the disks of a libvirt or Proxmox VM (default: that of FILE)")
     private @Nullable Path disks;
 
-    @Option(names = {"-c", "--cpus"}, paramLabel = "N", description = "number of vCPUs (default: the source's, or 1)")
+    @Option(
+            names = {"-c", "--cpus"},
+            paramLabel = "N",
+            description = "number of vCPUs (default: the source's, or 1)")
     private @Nullable Long cpus;
 
-    @Option(names = {"-m", "--memory"}, paramLabel = "SIZE", description = "RAM (default: the source's, or 1G)")
+    @Option(
+            names = {"-m", "--memory"},
+            paramLabel = "SIZE",
+            description = "RAM (default: the source's, or 1G)")
     private @Nullable String memory;
 
-    @Option(names = "--firmware", paramLabel = "seabios|ovmf", description = "BIOS or UEFI (default: the source's, or UEFI if the disk has an EFI partition)")
+    @Option(
+            names = "--firmware",
+            paramLabel = "seabios|ovmf",
+            description =
+                    "BIOS or UEFI (default: the source's, or UEFI if the disk has an EFI partition)")
     private @Nullable String firmware;
 
-    @Option(names = {"--net", "--network"}, paramLabel = "NETWORK", description = "what the next network card is connected to, as for 'queztl run'; repeatable (default: user)")
+    @Option(
+            names = {"--net", "--network"},
+            paramLabel = "NETWORK",
+            description =
+                    "what the next network card is connected to, as for 'queztl run'; repeatable (default: user)")
     private List<String> networks = new ArrayList<>();
 
     ImportCommand(Home home, HostIo io) {
@@ -63,7 +89,8 @@ final class ImportCommand extends NodeCommand {
     @Override
     public Integer call() throws InterruptedException {
         if (firmware != null && !StockFirmware.isName(firmware)) {
-            throw CommandException.usage("--firmware takes 'seabios' or 'ovmf', not '%s'.".formatted(firmware));
+            throw CommandException.usage(
+                    "--firmware takes 'seabios' or 'ovmf', not '%s'.".formatted(firmware));
         }
         try (VmImport foreign = VmImport.open(home, source, disks)) {
             String created = create(foreign);
@@ -71,7 +98,10 @@ final class ImportCommand extends NodeCommand {
             io.lines().println(created);
             return ExitStatus.OK;
         } catch (IOException e) {
-            throw new CommandException(ErrorCode.BAD_IMAGE, "cannot import %s: %s.".formatted(source, Reasons.of(e)), e);
+            throw new CommandException(
+                    ErrorCode.BAD_IMAGE,
+                    "cannot import %s: %s.".formatted(source, Reasons.of(e)),
+                    e);
         }
     }
 
@@ -79,7 +109,8 @@ final class ImportCommand extends NodeCommand {
         List<NetConfig> cards = new ArrayList<>();
         for (String text : networks) {
             if (!(new SpecResolver(home).network(text) instanceof NetConfig card)) {
-                throw CommandException.usage("cannot import with '--net none'; remove the card afterwards with 'queztl update'.");
+                throw CommandException.usage(
+                        "cannot import with '--net none'; remove the card afterwards with 'queztl update'.");
             }
             cards.add(card);
         }
@@ -92,7 +123,10 @@ final class ImportCommand extends NodeCommand {
         if (chosen != null) {
             VmStore.checkName(chosen);
             if (node().find(chosen) instanceof VmInfo other && other.name().equals(chosen)) {
-                throw new CommandException(ErrorCode.CONFLICT, "there is a VM '%s' already; choose another name with --name.".formatted(chosen));
+                throw new CommandException(
+                        ErrorCode.CONFLICT,
+                        "there is a VM '%s' already; choose another name with --name."
+                                .formatted(chosen));
             }
         }
         long count = cpus != null ? cpus : foreign.cpus();
@@ -101,17 +135,32 @@ final class ImportCommand extends NodeCommand {
         List<NetConfig> cards = cards();
         VmStore store = VmStore.of(home);
         Path work = store.workFolder();
-        try (ShutdownHook _ = ShutdownHook.add("queztl-part-end", () -> FileTrees.deleteQuietly(work))) {
-            VmSpec spec = foreign.write(work, firmware, cards, io.err()::println).name(chosen).cpus((int) count).memoryBytes(bytes).build();
+        try (ShutdownHook _ =
+                ShutdownHook.add("queztl-part-end", () -> FileTrees.deleteQuietly(work))) {
+            VmSpec spec =
+                    foreign.write(work, firmware, cards, io.err()::println)
+                            .name(chosen)
+                            .cpus((int) count)
+                            .memoryBytes(bytes)
+                            .build();
             String id = VmStore.newId();
-            return new LocalNode(home).create(VmDefinition.of(spec).withFolder(store.path(id)), id, vm -> {
-                for (String file : Objects.requireNonNull(work.toFile().list((_, each) -> !each.startsWith(".")))) {
-                    Files.move(work.resolve(file), vm.folder().resolve(file));
-                }
-                if (foreign.uuid() instanceof UUID uuid) {
-                    new StoredIdentity(home, vm).adopt(uuid);
-                }
-            }).title();
+            return new LocalNode(home)
+                    .create(
+                            VmDefinition.of(spec).withFolder(store.path(id)),
+                            id,
+                            vm -> {
+                                for (String file :
+                                        Objects.requireNonNull(
+                                                work.toFile()
+                                                        .list((_, each) ->
+                                                                !each.startsWith(".")))) {
+                                    Files.move(work.resolve(file), vm.folder().resolve(file));
+                                }
+                                if (foreign.uuid() instanceof UUID uuid) {
+                                    new StoredIdentity(home, vm).adopt(uuid);
+                                }
+                            })
+                    .title();
         } finally {
             FileTrees.deleteQuietly(work);
         }

@@ -1,6 +1,5 @@
 package io.queztl.cli.vm;
 
-import io.queztl.cli.common.OnReboot;
 import io.queztl.api.DeviceSet;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmInfo;
@@ -15,6 +14,7 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.CpuAmount;
+import io.queztl.cli.common.OnReboot;
 import io.queztl.runner.ExitStatus;
 import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.DiskConfig;
@@ -88,10 +88,14 @@ final class UpdateCommand extends NodeCommand {
                     "the restart policy: 'no', 'on-failure[:TIMES]', 'always' or 'unless-stopped'")
     private @Nullable String restart;
 
-    @Option(names = "--on-reboot", paramLabel = "restart|end", description = "for a stopped VM, whether it restarts or ends when its guest reboots")
-private @Nullable String onReboot;
+    @Option(
+            names = "--on-reboot",
+            paramLabel = "restart|end",
+            description = "for a stopped VM, whether it restarts or ends when its guest reboots")
+    private @Nullable String onReboot;
 
-@Option( names = "--ha",
+    @Option(
+            names = "--ha",
             paramLabel = "MODE",
             description =
                     "whether the VM fails over from now on: 'on', 'unfenced', 'checkpoints', or for a stopped VM 'off'")
@@ -123,17 +127,23 @@ private @Nullable String onReboot;
                         devices.removed(home),
                         storage,
                         maxCpus,
-                        maxMemory == null ? null : (Long) MemorySize.parse(maxMemory), onReboot == null ? null : (Boolean) OnReboot.restarts(onReboot));
+                        maxMemory == null ? null : (Long) MemorySize.parse(maxMemory),
+                        onReboot == null ? null : (Boolean) OnReboot.restarts(onReboot));
         List<DiskConfig> before =
                 change.remove().disks().isEmpty() && change.remove().volumes().isEmpty()
                         ? List.of()
                         : storedSpec(node().get(node().resolve(vm).persistentId()))
                                 .devices(DiskConfig.class);
         VmInfo updated = node().update(vm, change);
-        if (change.restarts() instanceof Boolean restarts && storedSpec(updated).restarts() != restarts) {
-throw new CommandException(ErrorCode.CONFLICT, "cannot change --on-reboot of VM '%s': its node runs an older Queztl; upgrade it.".formatted(updated.name()));
-}
-if (change.changesDevices()) { printDevices(updated, change.add(), before);
+        if (change.restarts() instanceof Boolean restarts
+                && storedSpec(updated).restarts() != restarts) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "cannot change --on-reboot of VM '%s': its node runs an older Queztl; upgrade it."
+                            .formatted(updated.name()));
+        }
+        if (change.changesDevices()) {
+            printDevices(updated, change.add(), before);
         }
         boolean resized = cpus != null || memory != null || change.changesMaximum();
         if (resized) {
@@ -142,7 +152,8 @@ if (change.changesDevices()) { printDevices(updated, change.add(), before);
         if (change.limits() != null
                 || !resized
                         && restart == null
-                        && onReboot == null && ha == null
+                        && onReboot == null
+                        && ha == null
                         && storage == null
                         && !change.changesDevices()) {
             printLimits(updated);

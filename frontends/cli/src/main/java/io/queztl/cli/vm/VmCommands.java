@@ -22,8 +22,8 @@ public final class VmCommands {
             case "shell" -> new CommandLine(new ShellCommand(home, io));
             case "rename" -> new CommandLine(new RenameCommand(home, io));
             case "import" -> new CommandLine(new ImportCommand(home, io));
-case "export" -> new CommandLine(new ExportCommand(home, io));
-case "wait" -> new CommandLine(new WaitCommand(home, io));
+            case "export" -> new CommandLine(new ExportCommand(home, io));
+            case "wait" -> new CommandLine(new WaitCommand(home, io));
             case "inspect" -> new CommandLine(new InspectCommand(home, io));
             case "events" -> new CommandLine(new EventsCommand(home, io));
             case "top" -> new CommandLine(new TopCommand(home, io));

@@ -320,9 +320,11 @@ public sealed interface Guest {
         }
     }
 
-
-/** Whether it is an operating system on a disk, which its user administers and reboots. */
-default boolean isWholeSystem() {
-return this instanceof Firmware || this instanceof Disk || this instanceof Distro || this instanceof Debian;
-}
+    /** Whether it is an operating system on a disk, which its user administers and reboots. */
+    default boolean isWholeSystem() {
+        return this instanceof Firmware
+                || this instanceof Disk
+                || this instanceof Distro
+                || this instanceof Debian;
+    }
 }

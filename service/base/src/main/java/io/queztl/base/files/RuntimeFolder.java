@@ -1,10 +1,10 @@
 package io.queztl.base.files;
 
-import io.queztl.linux.Reasons;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.linux.AccessRules;
 import io.queztl.linux.PrivateFolder;
+import io.queztl.linux.Reasons;
 import java.io.IOException;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.file.Files;
@@ -56,8 +56,11 @@ public final class RuntimeFolder {
         Path path = null;
         try {
             // The specification says that a relative path is to be ignored.
-path = xdg.startsWith("/") && isUsable(Path.of(xdg)) ? Path.of(xdg, "queztl") : Path.of("/tmp", "queztl-" + PrivateFolder.user());
-PrivateFolder own = PrivateFolder.open(path, LOCK);
+            path =
+                    xdg.startsWith("/") && isUsable(Path.of(xdg))
+                            ? Path.of(xdg, "queztl")
+                            : Path.of("/tmp", "queztl-" + PrivateFolder.user());
+            PrivateFolder own = PrivateFolder.open(path, LOCK);
             if (!home.environment().containsKey(DemoNode.VARIABLE)) {
                 return new RuntimeFolder(own);
             }
@@ -69,15 +72,21 @@ PrivateFolder own = PrivateFolder.open(path, LOCK);
                     ErrorCode.HOST_FAILURE,
                     ("cannot use the control socket folder %s (%s); set XDG_RUNTIME_DIR to a"
                                     + " usable folder.")
-                            .formatted(path == null ? "" : path, e instanceof IOException io ? Reasons.of(io) : e.getMessage()), e); }  }
+                            .formatted(
+                                    path == null ? "" : path,
+                                    e instanceof IOException io ? Reasons.of(io) : e.getMessage()),
+                    e);
+        }
+    }
 
-/** Some CI runners and WSL2 name a folder that is missing or another user's, and so does su. */
-private static boolean isUsable(Path parent) throws IOException {
-Path folder = parent.resolve("queztl");
-return Files.exists(folder, LinkOption.NOFOLLOW_LINKS)
-? PrivateFolder.user().equals(Files.getAttribute(folder, "unix:uid", LinkOption.NOFOLLOW_LINKS))
-: Files.isDirectory(parent) && Files.isWritable(parent);
-}
+    /** Some CI runners and WSL2 name a folder that is missing or another user's, and so does su. */
+    private static boolean isUsable(Path parent) throws IOException {
+        Path folder = parent.resolve("queztl");
+        return Files.exists(folder, LinkOption.NOFOLLOW_LINKS)
+                ? PrivateFolder.user()
+                        .equals(Files.getAttribute(folder, "unix:uid", LinkOption.NOFOLLOW_LINKS))
+                : Files.isDirectory(parent) && Files.isWritable(parent);
+    }
 
     /** Returns the folder's path. */
     public Path path() {

@@ -1,6 +1,5 @@
 package io.queztl.cluster.backup;
 
-import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.api.Node;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmInfo;
@@ -25,6 +24,7 @@ import io.queztl.cluster.migration.FolderSurvey;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.NetworkChange;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.guests.oci.RootDisk;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.linux.DataMap;
@@ -275,9 +275,9 @@ final class VmRestore implements AutoCloseable {
             install(supply);
         }
         if (copy) {
-new StoredIdentity(home, staged).makeCopy();
-}
-Path root = work.resolve(BackupPlan.SHARED_ROOT);
+            new StoredIdentity(home, staged).makeCopy();
+        }
+        Path root = work.resolve(BackupPlan.SHARED_ROOT);
         if (Files.exists(root)) {
             RootDisk.ofVm(root, ImageFormat.RAW, work);
             Files.delete(root);

@@ -1,6 +1,5 @@
 package io.queztl.cluster.checkpoint;
 
-import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.api.control.ControlClient;
 import io.queztl.api.control.Mirroring.Position;
 import io.queztl.api.control.Operation;
@@ -8,6 +7,7 @@ import io.queztl.api.control.Operations;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.cluster.migration.FolderSurvey;
+import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.images.disk.Ceph;
 import io.queztl.images.disk.DiskUnits;
 import io.queztl.images.disk.ImageOptions;
@@ -254,7 +254,7 @@ public final class Capture implements AutoCloseable {
     /** Such a file has the firmware's variables. */
     private static boolean mayBeOpen(CheckpointPlan.Item item) {
         String name = item.target().name();
-return name.startsWith(FolderSurvey.ATTACHED) || name.equals(StoredIdentity.VARIABLES);
+        return name.startsWith(FolderSurvey.ATTACHED) || name.equals(StoredIdentity.VARIABLES);
     }
 
     private DeltaSender.Source fromFile(CheckpointPlan.Item item) throws IOException {

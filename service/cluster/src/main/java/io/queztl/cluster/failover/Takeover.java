@@ -1,6 +1,5 @@
 package io.queztl.cluster.failover;
 
-import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
@@ -11,6 +10,7 @@ import io.queztl.cluster.state.FailoverChange;
 import io.queztl.cluster.state.VmChange;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.cluster.view.VmRecords;
+import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.images.disk.Ceph;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.RbdName;
@@ -131,9 +131,9 @@ final class Takeover {
                 vm.id(),
                 definition,
                 draft -> {
-draft.place(new Place(vm.epoch(), Place.State.HERE, null));
-new StoredIdentity(cluster.home(), draft).create(definition.spec().guest());
-});
+                    draft.place(new Place(vm.epoch(), Place.State.HERE, null));
+                    new StoredIdentity(cluster.home(), draft).create(definition.spec().guest());
+                });
         cluster.log().accept("VM '%s' is failing over to this node.".formatted(vm.name()));
     }
 

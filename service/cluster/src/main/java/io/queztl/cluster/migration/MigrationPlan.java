@@ -1,6 +1,5 @@
 package io.queztl.cluster.migration;
 
-import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.migration.RunnerDescription;
 import io.queztl.api.needs.Action;
@@ -15,6 +14,7 @@ import io.queztl.api.spec.VmSpecJson;
 import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.guests.oci.RootDisk;
 import io.queztl.guests.stock.StockFirmware;
 import io.queztl.images.disk.ImageFormat;
@@ -153,7 +153,7 @@ final class MigrationPlan {
             throw new CommandException(ErrorCode.CONFLICT, why + ".");
         }
         warnings = needs.warnings(action);
-recordIdentity();
+        recordIdentity();
         addFolder();
         addGuest();
         for (DeviceConfig device : spec.devices()) {
@@ -168,15 +168,19 @@ recordIdentity();
     }
 
     /** A full disk must not keep a VM from leaving it. */
-private void recordIdentity() {
-try {
-new StoredIdentity(node.home(), vm).record();
-} catch (IOException e) {
-vm.warn(MigrationPlan.class, "cannot record its MAC addresses", e, "they may change on another node; check the data folder's disk");
-}
-}
+    private void recordIdentity() {
+        try {
+            new StoredIdentity(node.home(), vm).record();
+        } catch (IOException e) {
+            vm.warn(
+                    MigrationPlan.class,
+                    "cannot record its MAC addresses",
+                    e,
+                    "they may change on another node; check the data folder's disk");
+        }
+    }
 
-private void addFolder() throws IOException {
+    private void addFolder() throws IOException {
         Files.walkFileTree(
                 vm.folder(),
                 new SimpleFileVisitor<>() {
@@ -477,7 +481,7 @@ private void addFolder() throws IOException {
                     case ShareConfig share -> share.at(absolute(share.folder()));
                     case DiskConfig disk when isUsersFile(disk) ->
                             disk.at(moved.apply(Path.of(disk.location())).toString());
-default -> device;
+                    default -> device;
                 });
         Guest guest =
                 switch (spec.guest()) {

@@ -1,13 +1,13 @@
 package io.queztl.guests.debian;
 
-import io.queztl.guests.mirror.Stanza;
-import io.queztl.guests.Resource;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostProgram;
 import io.queztl.base.process.ProcessGuard;
 import io.queztl.base.process.ShellText;
+import io.queztl.guests.Resource;
+import io.queztl.guests.mirror.Stanza;
 import io.queztl.guests.registry.WebSettings;
 import io.queztl.guests.stock.Apt;
 import io.queztl.guests.stock.AptException;
@@ -144,7 +144,7 @@ final class Bootstrap {
         line.add("--format=tar");
         line.add("--variant=important");
         line.add("--architectures=amd64");
-line.add("--keyring=" + keyring());
+        line.add("--keyring=" + keyring());
         line.add("--include=" + PACKAGES);
         line.add("--dpkgopt=force-unsafe-io");
         for (String drivers : EXCLUDED) {
@@ -180,12 +180,13 @@ line.add("--keyring=" + keyring());
     }
 
     /** The apt of other distributions does not trust Debian's keys. The host's own still count. */
-private static Path keyring() throws IOException {
-String text = new String(Resource.read(Stanza.class, "debian-keys.asc"), StandardCharsets.UTF_8);
-return Files.writeString(sharedFile(".asc"), text.substring(text.indexOf("-----BEGIN")));
-}
+    private static Path keyring() throws IOException {
+        String text =
+                new String(Resource.read(Stanza.class, "debian-keys.asc"), StandardCharsets.UTF_8);
+        return Files.writeString(sharedFile(".asc"), text.substring(text.indexOf("-----BEGIN")));
+    }
 
-private static Path hook(String name) throws IOException {
+    private static Path hook(String name) throws IOException {
         return Files.write(sharedFile(".hook"), DebianTree.resource(name));
     }
 
@@ -241,11 +242,15 @@ private static Path hook(String name) throws IOException {
     private CommandException failed(@Nullable IOException damage) {
         String cause = error.isEmpty() ? "no error message" : error.substring("E: ".length());
         boolean root = "root".equals(System.getProperty("user.name"));
-        String advice = cause.contains("is not signed") ? "check this host's clock, and that the mirror has Debian's signatures or apt trusts its key." : root ? "check the network and the host's apt sources."
-                        : DebianHost.restrictsNamespaces()
-                                ? DebianHost.APPARMOR_ADVICE + "."
-                                : "run it as root once, or install the package uidmap and add this user to"
-                                        + " /etc/subuid and /etc/subgid.";
+        String advice =
+                cause.contains("is not signed")
+                        ? "check this host's clock, and that the mirror has Debian's signatures or apt trusts its key."
+                        : root
+                                ? "check the network and the host's apt sources."
+                                : DebianHost.restrictsNamespaces()
+                                        ? DebianHost.APPARMOR_ADVICE + "."
+                                        : "run it as root once, or install the package uidmap and add this user to"
+                                                + " /etc/subuid and /etc/subgid.";
         String message = "cannot build Debian: mmdebstrap failed: %s; %s".formatted(cause, advice);
         return damage == null
                 ? new CommandException(ErrorCode.HOST_FAILURE, message)

@@ -58,8 +58,11 @@ final class ForeignVm {
         if (file.endsWith("-flat.vmdk")) {
             return "raw"; // the data beside a descriptor
         }
-        return ForeignFormat.ofName(file) instanceof ForeignFormat foreign ? foreign.extension()
-                : file.matches("(?i).*\\.(qcow2?|vhd|qed)") ? file.substring(file.lastIndexOf('.') + 1).toLowerCase(Locale.ROOT) : "raw";
+        return ForeignFormat.ofName(file) instanceof ForeignFormat foreign
+                ? foreign.extension()
+                : file.matches("(?i).*\\.(qcow2?|vhd|qed)")
+                        ? file.substring(file.lastIndexOf('.') + 1).toLowerCase(Locale.ROOT)
+                        : "raw";
     }
 
     /** Makes a text of a description fit for a message. */
@@ -70,7 +73,8 @@ final class ForeignVm {
     /** Reads a positive number of units. */
     static long amount(String what, String text, long unit) throws IOException {
         if (!text.matches("0*[1-9][0-9]{0,17}") || Long.parseLong(text) > Long.MAX_VALUE / unit) {
-            throw new IOException("its %s is '%s', which is no valid amount".formatted(what, shown(text)));
+            throw new IOException(
+                    "its %s is '%s', which is no valid amount".formatted(what, shown(text)));
         }
         return Long.parseLong(text) * unit;
     }
@@ -84,7 +88,9 @@ final class ForeignVm {
     /** Notes a device whose driver the guest must exchange for VirtIO's. */
     void becomesVirtio(String kind, String model) {
         if (!model.toLowerCase(Locale.ROOT).matches("virtio(-(non-)?transitional|-net)?")) {
-            lose("the %s model '%s': the guest needs the VirtIO driver".formatted(kind, shown(model)));
+            lose(
+                    "the %s model '%s': the guest needs the VirtIO driver"
+                            .formatted(kind, shown(model)));
         }
     }
 
@@ -98,7 +104,14 @@ final class ForeignVm {
     /** Adds a card; the address may be empty, or lack its colons. */
     void addCard(String mac) throws IOException {
         try {
-            cards.add(mac.isEmpty() ? "" : MacAddress.parse(shown(mac).replaceAll("[-:]", "").replaceAll("..(?!$)", "$0:")).toString());
+            cards.add(
+                    mac.isEmpty()
+                            ? ""
+                            : MacAddress.parse(
+                                            shown(mac)
+                                                    .replaceAll("[-:]", "")
+                                                    .replaceAll("..(?!$)", "$0:"))
+                                    .toString());
         } catch (IllegalArgumentException e) {
             throw new IOException(e.getMessage(), e);
         }
@@ -119,7 +132,8 @@ final class ForeignVm {
             throw new IOException("it has no disk in a file");
         }
         if (disks.size() + cards.size() > MAX_DEVICES) {
-            throw new IOException("it has more than %d disks and network cards".formatted(MAX_DEVICES));
+            throw new IOException(
+                    "it has more than %d disks and network cards".formatted(MAX_DEVICES));
         }
         return this;
     }

@@ -1,12 +1,12 @@
 package io.queztl.guests.foreign;
 
-import io.queztl.linux.ConfinedStart;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.JsonObject;
 import io.queztl.base.process.HostProgram;
 import io.queztl.base.process.ShutdownHook;
+import io.queztl.linux.ConfinedStart;
 import io.queztl.linux.DurableFiles;
 import io.queztl.vmm.config.ForeignFormat;
 import java.io.File;
@@ -26,7 +26,15 @@ import java.util.concurrent.TimeUnit;
  * system's libraries, can write only the result, and has no sockets.
  */
 final class QemuImg {
-    private static final List<String> SYSTEM = List.of("/lib", "/lib64", "/usr/lib", "/usr/lib64", "/etc/ld.so.cache", "/dev/null", "/dev/urandom");
+    private static final List<String> SYSTEM =
+            List.of(
+                    "/lib",
+                    "/lib64",
+                    "/usr/lib",
+                    "/usr/lib64",
+                    "/etc/ld.so.cache",
+                    "/dev/null",
+                    "/dev/urandom");
     private static final int INFO_SECONDS = 300;
 
     private static final int CONVERT_SECONDS = 24 * 3600;
@@ -46,28 +54,56 @@ final class QemuImg {
     }
 
     /** Writes a disk as a new qcow2 file. */
-    static void convert(Home home, Path source, ForeignFormat format, Path target) throws IOException, InterruptedException {
+    static void convert(Home home, Path source, ForeignFormat format, Path target)
+            throws IOException, InterruptedException {
         if (format == ForeignFormat.VMDK) {
             requireOwnData(source);
         }
         if (!(HostProgram.find("qemu-img", home) instanceof Path program)) {
-            throw new CommandException(ErrorCode.HOST_FAILURE, "cannot convert a %s disk without qemu-img; install the package qemu-utils.".formatted(format));
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "cannot convert a %s disk without qemu-img; install the package qemu-utils."
+                            .formatted(format));
         }
-        QemuImg tool = new QemuImg(program.toRealPath(), source.toRealPath(), Files.createFile(target).toAbsolutePath());
-        String facts = tool.run(INFO_SECONDS, "info", "--output=json", "-f", format.extension(), tool.source.toString());
-        if (JsonObject.parseDocument(facts.getBytes(StandardCharsets.UTF_8)).get("backing-filename") != null) {
-            throw new IOException("it has only the changes to another disk; merge its snapshots first");
+        QemuImg tool =
+                new QemuImg(
+                        program.toRealPath(),
+                        source.toRealPath(),
+                        Files.createFile(target).toAbsolutePath());
+        String facts =
+                tool.run(
+                        INFO_SECONDS,
+                        "info",
+                        "--output=json",
+                        "-f",
+                        format.extension(),
+                        tool.source.toString());
+        if (JsonObject.parseDocument(facts.getBytes(StandardCharsets.UTF_8)).get("backing-filename")
+                != null) {
+            throw new IOException(
+                    "it has only the changes to another disk; merge its snapshots first");
         }
-        tool.run(CONVERT_SECONDS, "convert", "-f", format.extension(), "-O", "qcow2", tool.source.toString(), tool.target.toString());
+        tool.run(
+                CONVERT_SECONDS,
+                "convert",
+                "-f",
+                format.extension(),
+                "-O",
+                "qcow2",
+                tool.source.toString(),
+                tool.target.toString());
         DurableFiles.sync(target);
     }
 
     /** Other kinds of VMDK are a list of further files. */
     private static void requireOwnData(Path vmdk) throws IOException {
         try (InputStream in = Files.newInputStream(vmdk)) {
-            ByteBuffer header = ByteBuffer.wrap(Arrays.copyOf(in.readNBytes(VMDK_CAPACITY + 8), VMDK_CAPACITY + 8));
+            ByteBuffer header =
+                    ByteBuffer.wrap(
+                            Arrays.copyOf(in.readNBytes(VMDK_CAPACITY + 8), VMDK_CAPACITY + 8));
             if (header.getInt(0) != VMDK_MAGIC || header.getLong(VMDK_CAPACITY) == 0) {
-                throw new IOException("it is damaged, or only names other files; import its -flat.vmdk, or make one file of it with 'qemu-img convert'");
+                throw new IOException(
+                        "it is damaged, or only names other files; import its -flat.vmdk, or make one file of it with 'qemu-img convert'");
             }
         }
     }
@@ -82,8 +118,13 @@ final class QemuImg {
             try (InputStream in = Files.newInputStream(log)) {
                 String output = new String(in.readNBytes(MAX_OUTPUT), StandardCharsets.UTF_8);
                 if (process.exitValue() != 0) {
-                    String line = output.lines().findFirst().orElse("status " + process.exitValue());
-                    throw new IOException("qemu-img has failed: " + ForeignVm.shown(line.replace(" '" + source + "'", "").replace("qemu-img: ", "")));
+                    String line =
+                            output.lines().findFirst().orElse("status " + process.exitValue());
+                    throw new IOException(
+                            "qemu-img has failed: "
+                                    + ForeignVm.shown(
+                                            line.replace(" '" + source + "'", "")
+                                                    .replace("qemu-img: ", "")));
                 }
                 return output.substring(Math.max(0, output.indexOf('{')));
             }
@@ -93,17 +134,33 @@ final class QemuImg {
         }
     }
 
-    /** The confined thread could not read the start time by which its {@code Process} checks the id. */
+    /**
+     * The confined thread could not read the start time by which its {@code Process} checks the id.
+     */
     private static void kill(Process process) {
-        ProcessHandle.of(process.pid()).filter(_ -> process.isAlive()).ifPresent(ProcessHandle::destroyForcibly);
+        ProcessHandle.of(process.pid())
+                .filter(_ -> process.isAlive())
+                .ifPresent(ProcessHandle::destroyForcibly);
     }
 
-    private Process start(Path log, String... arguments) throws IOException { List<Path> readable = new ArrayList<>(SYSTEM.stream().map(Path::of).toList());
+    private Process start(Path log, String... arguments) throws IOException {
+        List<Path> readable = new ArrayList<>(SYSTEM.stream().map(Path::of).toList());
         // A program outside /usr has its own libraries, and the JDK starts programs by a helper.
-        readable.addAll(List.of(program, program.resolveSibling("../lib"), Path.of(System.getProperty("java.home"), "lib"), source, target));
+        readable.addAll(
+                List.of(
+                        program,
+                        program.resolveSibling("../lib"),
+                        Path.of(System.getProperty("java.home"), "lib"),
+                        source,
+                        target));
         ProcessBuilder builder = new ProcessBuilder(program.toString());
         builder.command().addAll(List.of(arguments));
-        builder.redirectInput(new File("/dev/null")).redirectErrorStream(true).redirectOutput(log.toFile()).environment().clear();
-        return ConfinedStart.of(builder, readable, List.of(target, log, Path.of("/dev/null")), "qemu-img");
+        builder.redirectInput(new File("/dev/null"))
+                .redirectErrorStream(true)
+                .redirectOutput(log.toFile())
+                .environment()
+                .clear();
+        return ConfinedStart.of(
+                builder, readable, List.of(target, log, Path.of("/dev/null")), "qemu-img");
     }
 }

@@ -34,7 +34,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 
-/** Writes a stopped whole system into a folder: its disks, its firmware, and a script that boots it in QEMU. */
+/**
+ * Writes a stopped whole system into a folder: its disks, its firmware, and a script that boots it
+ * in QEMU.
+ */
 public final class VmExport {
     /** The name of the script. */
     public static final String SCRIPT = "qemu.sh";
@@ -57,15 +60,21 @@ public final class VmExport {
     }
 
     /** Creates the folder, whole or not at all. */
-    public static void write(Home home, StoredVm vm, Path target, Consumer<String> progress) throws IOException {
+    public static void write(Home home, StoredVm vm, Path target, Consumer<String> progress)
+            throws IOException {
         if (Files.exists(target, LinkOption.NOFOLLOW_LINKS)) {
             throw new IOException(target + " exists; name a new folder");
         }
         if (vm.running()) {
-            throw new CommandException(ErrorCode.CONFLICT, "cannot export VM '%s' while it runs; stop it first.".formatted(vm.title()));
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "cannot export VM '%s' while it runs; stop it first.".formatted(vm.title()));
         }
-        Path part = Files.createTempDirectory(target.toAbsolutePath().resolveSibling(""), ".queztl-");
-        try (ShutdownHook _ = ShutdownHook.add("queztl-part-end", () -> FileTrees.deleteQuietly(part)); VmLock _ = VmLock.take(vm)) {
+        Path part =
+                Files.createTempDirectory(target.toAbsolutePath().resolveSibling(""), ".queztl-");
+        try (ShutdownHook _ =
+                        ShutdownHook.add("queztl-part-end", () -> FileTrees.deleteQuietly(part));
+                VmLock _ = VmLock.take(vm)) {
             new VmExport(home, vm, part, progress).write();
             DurableFiles.publish(part, target);
         } finally {
@@ -75,27 +84,42 @@ public final class VmExport {
 
     private void write() throws IOException {
         if (!spec.guest().isWholeSystem()) {
-            throw new IOException("its disks have no kernel; only VMs of --firmware, --boot disk, --distro and 'debian' can be exported");
+            throw new IOException(
+                    "its disks have no kernel; only VMs of --firmware, --boot disk, --distro and 'debian' can be exported");
         }
-        options.add("-machine q35,accel=kvm:tcg -cpu max -smp %d -m %dM".formatted(spec.cpus(), spec.memoryBytes() >> 20));
+        options.add(
+                "-machine q35,accel=kvm:tcg -cpu max -smp %d -m %dM"
+                        .formatted(spec.cpus(), spec.memoryBytes() >> 20));
         if (identity.uuid() != null) {
             options.add("-uuid " + identity.uuid());
         }
         addDisks();
         addFirmware();
         for (int i = 0; i < identity.macs().size(); i++) {
-            options.add("-netdev user,id=net%d -device virtio-net-pci,netdev=net%1$d,mac=%s%s".formatted(i, identity.macs().get(i), place(NetConfig.class, i)));
+            options.add(
+                    "-netdev user,id=net%d -device virtio-net-pci,netdev=net%1$d,mac=%s%s"
+                            .formatted(i, identity.macs().get(i), place(NetConfig.class, i)));
         }
         if (!spec.devices().stream().allMatch(VmExport::isExported)) {
-            progress.accept("queztl: warning: the script has only the VM's disks and network cards, without published ports, and each card on a user-mode network.");
+            progress.accept(
+                    "queztl: warning: the script has only the VM's disks and network cards, without published ports, and each card on a user-mode network.");
         }
-        String script = "#!/bin/sh\n# Boots this VM in QEMU, which also gets the arguments of this script.\ncd \"$(dirname \"$0\")\" || exit\nexec qemu-system-x86_64 \\\n    %s \\\n    \"$@\"\n".formatted(String.join(" \\\n    ", options));
-        Files.setPosixFilePermissions(Files.writeString(folder.resolve(SCRIPT), script), PosixFilePermissions.fromString("rwxr-xr-x"));
+        String script =
+                "#!/bin/sh\n# Boots this VM in QEMU, which also gets the arguments of this script.\ncd \"$(dirname \"$0\")\" || exit\nexec qemu-system-x86_64 \\\n    %s \\\n    \"$@\"\n"
+                        .formatted(String.join(" \\\n    ", options));
+        Files.setPosixFilePermissions(
+                Files.writeString(folder.resolve(SCRIPT), script),
+                PosixFilePermissions.fromString("rwxr-xr-x"));
     }
 
     private static boolean isExported(DeviceConfig device) {
-        return device instanceof DiskConfig || device instanceof DisplayConfig || device instanceof AgentConfig
-                || device instanceof NetConfig card && card.link() instanceof NetConfig.UserLink user && user.networks().isEmpty() && user.options().forwards().isEmpty();
+        return device instanceof DiskConfig
+                || device instanceof DisplayConfig
+                || device instanceof AgentConfig
+                || device instanceof NetConfig card
+                        && card.link() instanceof NetConfig.UserLink user
+                        && user.networks().isEmpty()
+                        && user.options().forwards().isEmpty();
     }
 
     private String place(Class<? extends DeviceConfig> kind, int index) {
@@ -108,16 +132,32 @@ public final class VmExport {
         for (int i = 0; i < disks.size(); i++) {
             DiskConfig disk = disks.get(i);
             progress.accept("queztl: copying disk %d ...".formatted(i));
-            try (DiskImage source = Images.open(disk.location(), disk.format(), new ImageOptions(true, disk.overlay()))) {
+            try (DiskImage source =
+                    Images.open(
+                            disk.location(),
+                            disk.format(),
+                            new ImageOptions(true, disk.overlay()))) {
                 VmImport.copy(source, folder.resolve("disk%d.qcow2".formatted(i)));
             }
-            options.add("-drive if=none,id=disk%d,format=qcow2,file=disk%1$d.qcow2%s".formatted(i, disk.readOnly() ? ",readonly=on" : disk.snapshot() ? ",snapshot=on" : ""));
+            options.add(
+                    "-drive if=none,id=disk%d,format=qcow2,file=disk%1$d.qcow2%s"
+                            .formatted(
+                                    i,
+                                    disk.readOnly()
+                                            ? ",readonly=on"
+                                            : disk.snapshot() ? ",snapshot=on" : ""));
             // QEMU gives a device without a slot the first free one, which is that of a root disk.
             String place = place(DiskConfig.class, i);
-            String serial = disk.serial().isEmpty() ? "" : ShellText.quoted(",serial=" + disk.serial().replace(",", ",,"));
-            options.add(disk.isDisc()
-                    ? "-device virtio-scsi-pci,id=scsi%d%s -device scsi-cd,bus=scsi%1$d.0,drive=disk%1$d,bootindex=%1$d".formatted(i, place)
-                    : "-device virtio-blk-pci,drive=disk%d,bootindex=%1$d%s%s".formatted(i, place, serial));
+            String serial =
+                    disk.serial().isEmpty()
+                            ? ""
+                            : ShellText.quoted(",serial=" + disk.serial().replace(",", ",,"));
+            options.add(
+                    disk.isDisc()
+                            ? "-device virtio-scsi-pci,id=scsi%d%s -device scsi-cd,bus=scsi%1$d.0,drive=disk%1$d,bootindex=%1$d"
+                                    .formatted(i, place)
+                            : "-device virtio-blk-pci,drive=disk%d,bootindex=%1$d%s%s"
+                                    .formatted(i, place, serial));
         }
     }
 
@@ -125,13 +165,24 @@ public final class VmExport {
     private void addFirmware() throws IOException {
         Guest.Firmware given = spec.guest() instanceof Guest.Firmware firmware ? firmware : null;
         Path first = folder.resolve("disk0.qcow2");
-        String name = given != null ? given.firmware() : Files.exists(first) && VmImport.hasEfiPartition(first) ? "ovmf" : "seabios";
+        String name =
+                given != null
+                        ? given.firmware()
+                        : Files.exists(first) && VmImport.hasEfiPartition(first)
+                                ? "ovmf"
+                                : "seabios";
         if (name.equals("seabios")) {
             return;
         }
         Path base = vm.metadata().folder();
-        StockFirmware stock = name.equals("ovmf") ? StockFirmware.ovmf(CacheFolder.of(home), progress) : new StockFirmware(base.resolve(name), null);
-        Path own = given != null && given.variables() instanceof Path named ? base.resolve(named) : vm.folder().resolve(StoredIdentity.VARIABLES);
+        StockFirmware stock =
+                name.equals("ovmf")
+                        ? StockFirmware.ovmf(CacheFolder.of(home), progress)
+                        : new StockFirmware(base.resolve(name), null);
+        Path own =
+                given != null && given.variables() instanceof Path named
+                        ? base.resolve(named)
+                        : vm.folder().resolve(StoredIdentity.VARIABLES);
         Path variables = Files.exists(own) ? own : stock.variables();
         Files.copy(stock.rom(), folder.resolve("firmware.fd"));
         if (variables == null) {

@@ -1,6 +1,5 @@
 package io.queztl.guests.foreign;
 
-import io.queztl.devices.net.user.UserNetworkOptions;
 import io.queztl.api.spec.CloudInit;
 import io.queztl.api.spec.FirstBoot;
 import io.queztl.api.spec.Guest;
@@ -10,6 +9,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.devices.net.MacAddress;
+import io.queztl.devices.net.user.UserNetworkOptions;
 import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.guests.oci.DiskCopy;
 import io.queztl.guests.stock.StockFirmware;
@@ -68,7 +68,8 @@ public final class VmImport implements AutoCloseable {
      *
      * @param diskFolder has the files that a description names; null for the description's own
      */
-    public static VmImport open(Home home, Path source, @Nullable Path diskFolder) throws IOException {
+    public static VmImport open(Home home, Path source, @Nullable Path diskFolder)
+            throws IOException {
         if (!Files.isRegularFile(source)) {
             throw new IOException("it is not a file");
         }
@@ -76,21 +77,33 @@ public final class VmImport implements AutoCloseable {
         String kind = name.substring(name.lastIndexOf('.') + 1).toLowerCase(Locale.ROOT);
         boolean disk = kind.matches("vmdk|vhdx|vdi|qcow2|raw");
         if (!disk && !kind.matches("ova|ovf|xml|conf")) {
-            throw new IOException("its name must end in .ova, .ovf, .xml (libvirt), .conf (Proxmox), .vmdk, .vhdx, .vdi, .qcow2 or .raw");
+            throw new IOException(
+                    "its name must end in .ova, .ovf, .xml (libvirt), .conf (Proxmox), .vmdk, .vhdx, .vdi, .qcow2 or .raw");
         }
         if (diskFolder != null && (disk || kind.startsWith("ov"))) {
-            throw CommandException.usage("--disks is for descriptions of libvirt and Proxmox; leave it out.");
+            throw CommandException.usage(
+                    "--disks is for descriptions of libvirt and Proxmox; leave it out.");
         }
-        SourceFiles files = kind.equals("ova") ? SourceFiles.ofArchive(source)
-                : SourceFiles.ofFolder(Objects.requireNonNullElse(diskFolder, source.toAbsolutePath().resolveSibling("")), disk || diskFolder != null);
+        SourceFiles files =
+                kind.equals("ova")
+                        ? SourceFiles.ofArchive(source)
+                        : SourceFiles.ofFolder(
+                                Objects.requireNonNullElse(
+                                        diskFolder, source.toAbsolutePath().resolveSibling("")),
+                                disk || diskFolder != null);
         try {
-            ForeignVm vm = switch (kind) {
-                case "ova" -> ofXml(files.readChecked(files.descriptor()));
-                case "ovf" -> ofXml(files.readChecked(name));
-                case "xml" -> ofXml(SourceFiles.text(Files.newInputStream(source)));
-                case "conf" -> ProxmoxConfig.read(new String(SourceFiles.text(Files.newInputStream(source)), StandardCharsets.UTF_8));
-                default -> ofDisk(name);
-            };
+            ForeignVm vm =
+                    switch (kind) {
+                        case "ova" -> ofXml(files.readChecked(files.descriptor()));
+                        case "ovf" -> ofXml(files.readChecked(name));
+                        case "xml" -> ofXml(SourceFiles.text(Files.newInputStream(source)));
+                        case "conf" ->
+                                ProxmoxConfig.read(
+                                        new String(
+                                                SourceFiles.text(Files.newInputStream(source)),
+                                                StandardCharsets.UTF_8));
+                        default -> ofDisk(name);
+                    };
             for (ForeignVm.Disk each : vm.checked().disks) {
                 files.require(each.file());
             }
@@ -106,7 +119,8 @@ public final class VmImport implements AutoCloseable {
         return switch (root.name()) {
             case "Envelope" -> OvfDescriptor.read(root);
             case "domain" -> LibvirtDomain.read(root);
-            default -> throw new IOException("it is neither an OVF descriptor nor a libvirt domain");
+            default ->
+                    throw new IOException("it is neither an OVF descriptor nor a libvirt domain");
         };
     }
 
@@ -120,7 +134,12 @@ public final class VmImport implements AutoCloseable {
 
     /** Returns the VM's name, made valid; null if nothing is left of it. */
     public @Nullable String name() {
-        String name = "%.63s".formatted(Objects.toString(vm.name, "").replaceAll("[^\\w.-]+", "-").replaceFirst("^[_.-]+", ""));
+        String name =
+                "%.63s"
+                        .formatted(
+                                Objects.toString(vm.name, "")
+                                        .replaceAll("[^\\w.-]+", "-")
+                                        .replaceFirst("^[_.-]+", ""));
         return name.isEmpty() ? null : name;
     }
 
@@ -150,32 +169,63 @@ public final class VmImport implements AutoCloseable {
      * @param firmware {@code seabios} or {@code ovmf}; null for the source's
      * @param networks replace the user-mode networks of the first cards
      */
-    public VmSpecBuilder write(Path folder, @Nullable String firmware, List<NetConfig> networks, Consumer<String> progress) throws IOException, InterruptedException {
+    public VmSpecBuilder write(
+            Path folder,
+            @Nullable String firmware,
+            List<NetConfig> networks,
+            Consumer<String> progress)
+            throws IOException, InterruptedException {
         Files.createDirectory(folder.resolve(DISKS));
         for (ForeignVm.Disk disk : vm.disks) {
             progress.accept("queztl: converting %s ...".formatted(ForeignVm.shown(disk.file())));
             String location = "%s/disk%d.qcow2".formatted(DISKS, disks.size());
             convert(disk, folder.resolve(location));
-            disks.add(new DiskConfig(location, ImageFormat.QCOW2, disk.readOnly(), disk.serial(), false, false, false));
+            disks.add(
+                    new DiskConfig(
+                            location,
+                            ImageFormat.QCOW2,
+                            disk.readOnly(),
+                            disk.serial(),
+                            false,
+                            false,
+                            false));
         }
-        boolean uefi = firmware != null ? firmware.equals("ovmf") : vm.uefi != null ? vm.uefi : hasEfiPartition(folder.resolve(disks.getFirst().location()));
+        boolean uefi =
+                firmware != null
+                        ? firmware.equals("ovmf")
+                        : vm.uefi != null
+                                ? vm.uefi
+                                : hasEfiPartition(folder.resolve(disks.getFirst().location()));
         if (uefi && !keepsVariables(folder, progress)) {
-            vm.lose("the UEFI boot entries; if the UEFI shell appears, start the system's loader there, and reinstall the loader");
+            vm.lose(
+                    "the UEFI boot entries; if the UEFI shell appears, start the system's loader there, and reinstall the loader");
         }
         CloudInit none = new CloudInit(new FirstBoot(List.of(), null), null, List.of(), null);
-        VmSpecBuilder spec = VmSpec.builder(new Guest.Firmware(uefi ? "ovmf" : "seabios", null, false, none)).devices(disks).restarts(true);
+        VmSpecBuilder spec =
+                VmSpec.builder(new Guest.Firmware(uefi ? "ovmf" : "seabios", null, false, none))
+                        .devices(disks)
+                        .restarts(true);
         for (int i = 0; i < Math.max(vm.cards.size(), networks.size()); i++) {
-            NetConfig card = i < networks.size() ? networks.get(i) : new NetConfig(new NetConfig.UserLink(UserNetworkOptions.DEFAULT), null, 0, null);
+            NetConfig card =
+                    i < networks.size()
+                            ? networks.get(i)
+                            : new NetConfig(
+                                    new NetConfig.UserLink(UserNetworkOptions.DEFAULT),
+                                    null,
+                                    0,
+                                    null);
             boolean known = card.mac() == null && i < vm.cards.size() && !vm.cards.get(i).isEmpty();
             spec.device(known ? card.of(MacAddress.parse(vm.cards.get(i))) : card);
         }
         if (!vm.cards.isEmpty()) {
-            vm.lose("the places of the network cards: a guest that configures them by name needs their new names");
+            vm.lose(
+                    "the places of the network cards: a guest that configures them by name needs their new names");
         }
         return spec.device(DisplayConfig.of(DisplayConfig.Viewer.NONE));
     }
 
-    private void convert(ForeignVm.Disk disk, Path target) throws IOException, InterruptedException {
+    private void convert(ForeignVm.Disk disk, Path target)
+            throws IOException, InterruptedException {
         Path scratch = target.resolveSibling(".source");
         try {
             Path source = files.file(disk.file(), scratch);
@@ -184,14 +234,21 @@ public final class VmImport implements AutoCloseable {
                 Images.open(target, ImageFormat.QCOW2, ImageOptions.READ_ONLY).close();
                 Images.record(target, ImageFormat.QCOW2);
             } else if (disk.format().matches("raw|qcow2")) {
-                try (DiskImage from = Images.open(source, ImageFormat.of(disk.format()), ImageOptions.READ_ONLY)) {
+                try (DiskImage from =
+                        Images.open(
+                                source, ImageFormat.of(disk.format()), ImageOptions.READ_ONLY)) {
                     copy(from, target);
                 }
             } else {
-                throw new IOException("the format '%s' is not supported; convert it with 'qemu-img convert'".formatted(ForeignVm.shown(disk.format())));
+                throw new IOException(
+                        "the format '%s' is not supported; convert it with 'qemu-img convert'"
+                                .formatted(ForeignVm.shown(disk.format())));
             }
         } catch (IOException e) {
-            throw new IOException("cannot convert '%s': %s".formatted(ForeignVm.shown(disk.file()), Reasons.of(e)), e);
+            throw new IOException(
+                    "cannot convert '%s': %s"
+                            .formatted(ForeignVm.shown(disk.file()), Reasons.of(e)),
+                    e);
         } finally {
             Files.deleteIfExists(scratch);
         }
@@ -210,7 +267,8 @@ public final class VmImport implements AutoCloseable {
     /** Whether a disk has an EFI system partition. */
     static boolean hasEfiPartition(Path qcow2) throws IOException {
         try (DiskImage disk = Images.open(qcow2, ImageFormat.QCOW2, ImageOptions.READ_ONLY)) {
-            return PartitionTable.read(DiskSlice.of(disk)).partitions().stream().anyMatch(each -> each.type().matches(EFI_PARTITION));
+            return PartitionTable.read(DiskSlice.of(disk)).partitions().stream()
+                    .anyMatch(each -> each.type().matches(EFI_PARTITION));
         } catch (DiskFormatException e) {
             return false;
         }
@@ -218,13 +276,22 @@ public final class VmImport implements AutoCloseable {
 
     /** Takes the source's variables, if they are at hand and fit this host's OVMF. */
     private boolean keepsVariables(Path folder, Consumer<String> progress) throws IOException {
-        if (!(vm.variables instanceof ForeignVm.Disk flash && flash.format().matches("raw|qcow2") && files.has(flash.file()))) {
+        if (!(vm.variables instanceof ForeignVm.Disk flash
+                && flash.format().matches("raw|qcow2")
+                && files.has(flash.file()))) {
             return false;
         }
-        byte[] template = Files.readAllBytes(Objects.requireNonNull(StockFirmware.ovmf(CacheFolder.of(home), progress).variables()));
+        byte[] template =
+                Files.readAllBytes(
+                        Objects.requireNonNull(
+                                StockFirmware.ovmf(CacheFolder.of(home), progress).variables()));
         byte[] content = new byte[template.length];
         Path scratch = folder.resolve(".source");
-        try (DiskImage image = Images.open(files.file(flash.file(), scratch), ImageFormat.of(flash.format()), ImageOptions.READ_ONLY)) {
+        try (DiskImage image =
+                Images.open(
+                        files.file(flash.file(), scratch),
+                        ImageFormat.of(flash.format()),
+                        ImageOptions.READ_ONLY)) {
             if (image.size() >= content.length) {
                 image.read(0, MemorySegment.ofArray(content));
             }

@@ -29,7 +29,10 @@ record Xml(Element element) {
             builder.setErrorHandler(new DefaultHandler()); // the usual one prints
             return new Xml(builder.parse(new ByteArrayInputStream(document)).getDocumentElement());
         } catch (SAXException | ParserConfigurationException e) {
-            throw new IOException("its XML is invalid (%s)".formatted(ForeignVm.shown(String.valueOf(e.getMessage()))), e);
+            throw new IOException(
+                    "its XML is invalid (%s)"
+                            .formatted(ForeignVm.shown(String.valueOf(e.getMessage()))),
+                    e);
         }
     }
 
@@ -58,7 +61,9 @@ record Xml(Element element) {
 
     /** Returns the children that have a name, or {@code *} for all. */
     List<Xml> children(String name) {
-        return all(name).stream().filter(each -> element.equals(each.element.getParentNode())).toList();
+        return all(name).stream()
+                .filter(each -> element.equals(each.element.getParentNode()))
+                .toList();
     }
 
     /** Returns an attribute; empty if there is none. */

@@ -27,7 +27,8 @@ public final class DisksInUse {
     }
 
     /**
-     * Returns the disks in the machine's order, with absolute paths. A root disk exists only after the first start.
+     * Returns the disks in the machine's order, with absolute paths. A root disk exists only after
+     * the first start.
      *
      * @param spec the VM's description
      */
@@ -36,13 +37,28 @@ public final class DisksInUse {
         List<DiskConfig> disks = new ArrayList<>();
         if (hasLocalRoot(spec)) {
             String persist = restored.exists() ? null : spec.guest().persistentDisk();
-            Path root = persist != null ? RootDisk.persistentFile(persist, home)
-                    : restored.exists() ? restored.rootDisk() : vm.folder().resolve("root.qcow2");
-            disks.add(new DiskConfig(root.toString(), ImageFormat.QCOW2, false, "", false, persist == null, false));
+            Path root =
+                    persist != null
+                            ? RootDisk.persistentFile(persist, home)
+                            : restored.exists()
+                                    ? restored.rootDisk()
+                                    : vm.folder().resolve("root.qcow2");
+            disks.add(
+                    new DiskConfig(
+                            root.toString(),
+                            ImageFormat.QCOW2,
+                            false,
+                            "",
+                            false,
+                            persist == null,
+                            false));
         }
         Path base = vm.metadata().folder();
         for (DiskConfig disk : restored.withOverlays(spec).devices(DiskConfig.class)) {
-            disks.add(disk.format().remote() ? disk : disk.at(base.resolve(disk.location()).toString()));
+            disks.add(
+                    disk.format().remote()
+                            ? disk
+                            : disk.at(base.resolve(disk.location()).toString()));
         }
         return disks;
     }

@@ -1,6 +1,5 @@
 package io.queztl.guests.identity;
 
-import java.nio.charset.StandardCharsets;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.devices.net.MacAddress;
@@ -10,6 +9,7 @@ import io.queztl.vmm.config.MachineIdentity;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.VfioConfig;
 import io.queztl.vmm.layout.Layout;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -66,24 +66,27 @@ public record Identity(@Nullable String uuid, @Nullable List<Device> devices, in
 
     /** Returns that of a new VM. Only a guest that never starts from a cache can have a UUID. */
     static Identity fresh(Guest guest, String id) {
-        return guest instanceof Guest.Firmware || guest instanceof Guest.Disk || guest instanceof Guest.Kernel
+        return guest instanceof Guest.Firmware
+                        || guest instanceof Guest.Disk
+                        || guest instanceof Guest.Kernel
                 ? new Identity(uuid(id), null, 0)
                 : NONE;
     }
 
     private static String uuid(String id) {
-return UUID.nameUUIDFromBytes(id.getBytes(StandardCharsets.UTF_8)).toString();
-}
+        return UUID.nameUUIDFromBytes(id.getBytes(StandardCharsets.UTF_8)).toString();
+    }
 
-private static @Nullable String key(DeviceConfig device) {
+    private static @Nullable String key(DeviceConfig device) {
         return switch (device) {
             case DiskConfig disk -> disk.isDisc() ? "cdrom" : ("disk " + disk.serial()).strip();
-            case NetConfig card -> switch (card.link()) {
-                case NetConfig.UserLink _ -> "net user";
-                case NetConfig.TapLink _ -> "net tap";
-                case NetConfig.PasstLink _ -> "net passt";
-                case NetConfig.SwitchLink _ -> "net switch";
-            };
+            case NetConfig card ->
+                    switch (card.link()) {
+                        case NetConfig.UserLink _ -> "net user";
+                        case NetConfig.TapLink _ -> "net tap";
+                        case NetConfig.PasstLink _ -> "net passt";
+                        case NetConfig.SwitchLink _ -> "net switch";
+                    };
             case VfioConfig host -> "vfio " + host.address();
             default -> null;
         };
@@ -107,7 +110,11 @@ private static @Nullable String key(DeviceConfig device) {
         List<Device> all = new ArrayList<>();
         for (DeviceConfig device : spec.devices()) {
             if (key(device) instanceof String key) {
-                all.add(new Device(key, null, device instanceof NetConfig ? macs.get().toString() : null));
+                all.add(
+                        new Device(
+                                key,
+                                null,
+                                device instanceof NetConfig ? macs.get().toString() : null));
             }
         }
         return new Identity(uuid, all, added);
@@ -139,7 +146,8 @@ private static @Nullable String key(DeviceConfig device) {
                     at++;
                 }
                 Device entry = at < left.size() ? left.remove(at) : null;
-                Integer slot = entry != null ? entry.slot : hasSlots() ? freeSlot(all, wanted) : null;
+                Integer slot =
+                        entry != null ? entry.slot : hasSlots() ? freeSlot(all, wanted) : null;
                 String mac = entry == null ? null : entry.mac;
                 if (mac == null && device instanceof NetConfig) {
                     mac = mac(id, count++).toString();
@@ -191,7 +199,12 @@ private static @Nullable String key(DeviceConfig device) {
     Identity without(VmSpec spec, int position) {
         List<Device> all = new ArrayList<>(entries());
         if (key(spec.devices().get(position)) != null) {
-            all.remove((int) spec.devices().stream().limit(position).filter(each -> key(each) != null).count());
+            all.remove(
+                    (int)
+                            spec.devices().stream()
+                                    .limit(position)
+                                    .filter(each -> key(each) != null)
+                                    .count());
         }
         return new Identity(uuid, all, added);
     }
@@ -206,7 +219,8 @@ private static @Nullable String key(DeviceConfig device) {
 
     /** Returns what a machine that does not boot needs; its saved state has the rest. */
     MachineIdentity ofSavedMachine() {
-        return new MachineIdentity(uuid == null ? null : UUID.fromString(uuid), List.of(), Map.of());
+        return new MachineIdentity(
+                uuid == null ? null : UUID.fromString(uuid), List.of(), Map.of());
     }
 
     /** Returns what a machine needs to boot; the entries must follow the description. */
@@ -220,9 +234,13 @@ private static @Nullable String key(DeviceConfig device) {
         for (DeviceConfig device : spec.devices()) {
             if (key(device) != null) {
                 Device entry = entries().get(index++);
-                slots.computeIfAbsent(device.getClass(), _ -> new ArrayList<>()).add(entry.slot == null ? 0 : entry.slot);
+                slots.computeIfAbsent(device.getClass(), _ -> new ArrayList<>())
+                        .add(entry.slot == null ? 0 : entry.slot);
                 if (device instanceof NetConfig card && entry.mac != null) {
-                    macs.add(card.mac() instanceof MacAddress given ? given : MacAddress.parse(entry.mac));
+                    macs.add(
+                            card.mac() instanceof MacAddress given
+                                    ? given
+                                    : MacAddress.parse(entry.mac));
                 }
             }
         }

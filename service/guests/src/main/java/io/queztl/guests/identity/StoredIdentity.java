@@ -1,6 +1,5 @@
 package io.queztl.guests.identity;
 
-import java.util.UUID;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
@@ -19,11 +18,13 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.UUID;
 
 /**
- * The {@link Identity} of a persistent VM. It is a file of the VM's folder, and so goes wherever the
- * VM goes. A VM without the file gets the addresses and slots that it has had so far. Containers of
- * Docker's API have none: their clients expect no lasting address, and their starts no further sync.
+ * The {@link Identity} of a persistent VM. It is a file of the VM's folder, and so goes wherever
+ * the VM goes. A VM without the file gets the addresses and slots that it has had so far.
+ * Containers of Docker's API have none: their clients expect no lasting address, and their starts
+ * no further sync.
  */
 public final class StoredIdentity {
     /** The file of a VM's folder with its UEFI variables, unless its description names another. */
@@ -96,7 +97,11 @@ public final class StoredIdentity {
             try {
                 VmFile.write(file, now);
             } catch (IOException e) {
-                vm.warn(StoredIdentity.class, "cannot record its MAC addresses", e, "the next start tries again; check the data folder's disk");
+                vm.warn(
+                        StoredIdentity.class,
+                        "cannot record its MAC addresses",
+                        e,
+                        "the next start tries again; check the data folder's disk");
             }
         }
         return now.ofMachine(spec);
@@ -108,16 +113,16 @@ public final class StoredIdentity {
     }
 
     /** Like {@link #ofNextBoot}, with the slots of devices that have no fixed one yet. */
-public MachineIdentity withAllSlots(VmSpec spec) {
-return current(spec).withSlots(spec, SlotOrder.atBoot(spec)).ofMachine(spec);
-}
+    public MachineIdentity withAllSlots(VmSpec spec) {
+        return current(spec).withSlots(spec, SlotOrder.atBoot(spec)).ofMachine(spec);
+    }
 
-/** Gives a VM that is being created the UUID that it had elsewhere. */
-public void adopt(UUID uuid) {
-write(new Identity(uuid.toString(), null, 0));
-}
+    /** Gives a VM that is being created the UUID that it had elsewhere. */
+    public void adopt(UUID uuid) {
+        write(new Identity(uuid.toString(), null, 0));
+    }
 
-/** Fixes the slots of the present devices. It must precede each change of them. */
+    /** Fixes the slots of the present devices. It must precede each change of them. */
     public void fixSlots(VmSpec spec) {
         write(current(spec).withSlots(spec, SlotOrder.atBoot(spec)));
     }
@@ -156,7 +161,11 @@ write(new Identity(uuid.toString(), null, 0));
         try {
             return stored.started(spec, new StationAddresses(DisksInUse.of(home, vm, spec))::next);
         } catch (IOException e) {
-            throw new CommandException(ErrorCode.HOST_FAILURE, "cannot find the disks of VM '%s': %s.".formatted(vm.title(), Reasons.withFile(e)), e);
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "cannot find the disks of VM '%s': %s."
+                            .formatted(vm.title(), Reasons.withFile(e)),
+                    e);
         }
     }
 
@@ -166,7 +175,8 @@ write(new Identity(uuid.toString(), null, 0));
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "cannot read %s: %s; restore the file, or delete it to let the VM's MAC addresses and PCI slots change.".formatted(file, Reasons.of(e)),
+                    "cannot read %s: %s; restore the file, or delete it to let the VM's MAC addresses and PCI slots change."
+                            .formatted(file, Reasons.of(e)),
                     e);
         }
     }
@@ -175,7 +185,10 @@ write(new Identity(uuid.toString(), null, 0));
         try {
             VmFile.write(file, identity);
         } catch (IOException e) {
-            throw new CommandException(ErrorCode.HOST_FAILURE, "cannot write %s: %s.".formatted(file, Reasons.of(e)), e);
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "cannot write %s: %s.".formatted(file, Reasons.of(e)),
+                    e);
         }
     }
 }

@@ -1,6 +1,5 @@
 package io.queztl.guests.kernel;
 
-import io.queztl.vmm.boot.AnyCompression;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.WorkFolder;
@@ -8,6 +7,7 @@ import io.queztl.guests.stock.AptSources;
 import io.queztl.guests.stock.Bundles;
 import io.queztl.guests.stock.PackageSource;
 import io.queztl.guests.stock.Provenance;
+import io.queztl.vmm.boot.AnyCompression;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -19,7 +19,6 @@ import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
 import org.jspecify.annotations.Nullable;
 
-
 /**
  * Debian's {@code linux-source} package, fetched or taken from one of the {@link Bundles}, and
  * unpacked in the cache until the kernel is built.
@@ -29,7 +28,8 @@ public final class DebianSource implements AutoCloseable {
     public static final String EXPORTED = "linux-source";
 
     /** Also the name of Ubuntu's, which bzip2 has compressed. */
-private static final String ARCHIVE = "source.tar.xz";
+    private static final String ARCHIVE = "source.tar.xz";
+
     private static final String VERSION = "version";
     private static final String PACKAGE = "linux-source";
 
@@ -123,8 +123,8 @@ private static final String ARCHIVE = "source.tar.xz";
         }
         progress.accept(packages.announcement(name));
         String debian = "usr/src/%s.tar.xz".formatted(name);
-String ubuntu = "usr/src/%s/%1$s.tar.bz2".formatted(name);
-packages.extract(name, List.of(debian, ubuntu), folder.resolve(ARCHIVE));
+        String ubuntu = "usr/src/%s/%1$s.tar.bz2".formatted(name);
+        packages.extract(name, List.of(debian, ubuntu), folder.resolve(ARCHIVE));
         new Provenance(folder.resolve(Provenance.FOLDER)).add(packages, name);
         Files.writeString(folder.resolve(VERSION), packages.version(PACKAGE));
     }

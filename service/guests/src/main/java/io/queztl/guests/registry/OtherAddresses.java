@@ -22,14 +22,17 @@ final class OtherAddresses implements AutoCloseable {
 
     /** Whether a request has failed before it had a connection. */
     static boolean isUnreachable(@Nullable Throwable failure) {
-        return failure instanceof ConnectException || failure instanceof HttpConnectTimeoutException;
+        return failure instanceof ConnectException
+                || failure instanceof HttpConnectTimeoutException;
     }
 
     private static String server(URI uri, int port) {
         return uri.getHost() + ":" + port;
     }
 
-    /** Returns the relay to the address that {@link #find} has found; null for the first address. */
+    /**
+     * Returns the relay to the address that {@link #find} has found; null for the first address.
+     */
     @Nullable ProxyRelay relay(URI uri, int port) {
         return relays.get(server(uri, port));
     }
@@ -43,7 +46,10 @@ final class OtherAddresses implements AutoCloseable {
             return false;
         }
         // Backwards, since the list begins with the family that has just failed.
-        for (InetAddress each : Arrays.stream(all).skip(1).toList().reversed().stream().limit(MAX_ADDRESSES).toList()) {
+        for (InetAddress each :
+                Arrays.stream(all).skip(1).toList().reversed().stream()
+                        .limit(MAX_ADDRESSES)
+                        .toList()) {
             InetSocketAddress address = new InetSocketAddress(each, port);
             try (Socket probe = new Socket()) {
                 probe.connect(address, PROBE_MILLIS);

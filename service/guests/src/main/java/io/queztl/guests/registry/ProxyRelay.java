@@ -18,9 +18,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Connects Java's HTTP client to what it cannot reach by itself: a SOCKS proxy (RFC 1928, 1929), which
- * also resolves names, or a certain address of a server. It is an HTTP proxy on the loopback address
- * that requires its {@link #login}.
+ * Connects Java's HTTP client to what it cannot reach by itself: a SOCKS proxy (RFC 1928, 1929),
+ * which also resolves names, or a certain address of a server. It is an HTTP proxy on the loopback
+ * address that requires its {@link #login}.
  */
 final class ProxyRelay implements AutoCloseable {
     private static final int MAX_HEAD_BYTES = 1 << 14;
@@ -29,12 +29,13 @@ final class ProxyRelay implements AutoCloseable {
     private static final Pattern HEAD =
             Pattern.compile("CONNECT \\[?([^\\s\\]]{1,255}?)]?:([0-9]{1,5}) HTTP/1\\.1\r\n");
 
-    private static final Pattern PLAIN = Pattern.compile("^([A-Z]+) http://[^/ ]+(/\\S* HTTP/1\\.1\r\n)");
+    private static final Pattern PLAIN =
+            Pattern.compile("^([A-Z]+) http://[^/ ]+(/\\S* HTTP/1\\.1\r\n)");
 
-private final ServerSocket server;
+    private final ServerSocket server;
 
-/** Whether {@link #proxy} is the server itself. */
-private final boolean direct;
+    /** Whether {@link #proxy} is the server itself. */
+    private final boolean direct;
 
     private final InetSocketAddress proxy;
     private final byte[] user;
@@ -49,16 +50,17 @@ private final boolean direct;
      * @param user for the SOCKS proxy; empty for no authentication
      */
     ProxyRelay(InetSocketAddress proxy, String user, String password) throws IOException {
-this(proxy, user, password, false);
-}
+        this(proxy, user, password, false);
+    }
 
-/** Starts a relay that sends every request to one address. */
-ProxyRelay(InetSocketAddress server) throws IOException {
-this(server, "", "", true);
-}
+    /** Starts a relay that sends every request to one address. */
+    ProxyRelay(InetSocketAddress server) throws IOException {
+        this(server, "", "", true);
+    }
 
-private ProxyRelay(InetSocketAddress proxy, String user, String password, boolean direct) throws IOException {
-this.direct = direct;
+    private ProxyRelay(InetSocketAddress proxy, String user, String password, boolean direct)
+            throws IOException {
+        this.direct = direct;
         this.proxy = proxy;
         this.user = user.getBytes(StandardCharsets.UTF_8);
         this.password = password.getBytes(StandardCharsets.UTF_8);
@@ -113,26 +115,27 @@ this.direct = direct;
             String head = head(in);
             Matcher to = HEAD.matcher(head);
             boolean tunnel = to.lookingAt();
-if (!(tunnel || direct && PLAIN.matcher(head).lookingAt()) || !head.contains(": " + login + "\r\n")) {
+            if (!(tunnel || direct && PLAIN.matcher(head).lookingAt())
+                    || !head.contains(": " + login + "\r\n")) {
                 answer(client, "403 Forbidden");
                 return;
             }
             try {
                 if (direct) {
-upstream.connect(proxy, CONNECT_MILLIS);
-} else {
-connect(upstream, to.group(1), Integer.parseInt(to.group(2)));
-}
+                    upstream.connect(proxy, CONNECT_MILLIS);
+                } else {
+                    connect(upstream, to.group(1), Integer.parseInt(to.group(2)));
+                }
             } catch (IOException e) {
                 trouble = String.valueOf(e.getMessage());
                 answer(client, "502 Bad Gateway");
                 return;
             }
             if (tunnel) {
-answer(client, "200 Connected");
-} else {
-upstream.getOutputStream().write(forServer(head));
-}
+                answer(client, "200 Connected");
+            } else {
+                upstream.getOutputStream().write(forServer(head));
+            }
             Thread back = Thread.ofVirtual().start(() -> relay(upstream, client));
             relay(client, upstream);
             back.join();
@@ -146,11 +149,14 @@ upstream.getOutputStream().write(forServer(head));
     }
 
     /** Rewrites a request for a proxy. A second one on its connection would not be rewritten. */
-private static byte[] forServer(String head) {
-return PLAIN.matcher(head).replaceFirst("$1 $2Connection: close\r\n").replaceAll("(?im)^Proxy-Authorization:.*\r\n", "").getBytes(StandardCharsets.ISO_8859_1);
-}
+    private static byte[] forServer(String head) {
+        return PLAIN.matcher(head)
+                .replaceFirst("$1 $2Connection: close\r\n")
+                .replaceAll("(?im)^Proxy-Authorization:.*\r\n", "")
+                .getBytes(StandardCharsets.ISO_8859_1);
+    }
 
-private static String head(DataInputStream in) throws IOException {
+    private static String head(DataInputStream in) throws IOException {
         StringBuilder head = new StringBuilder();
         while (head.indexOf("\r\n\r\n") < 0) {
             if (head.length() >= MAX_HEAD_BYTES) {

@@ -1,12 +1,12 @@
 package io.queztl.guests.registry;
 
-import java.net.ProxySelector;
 import io.queztl.base.json.JsonObject;
 import io.queztl.images.tree.FileTree;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.ConnectException;
+import java.net.ProxySelector;
 import java.net.SocketException;
 import java.net.URI;
 import java.net.UnknownHostException;
@@ -70,7 +70,7 @@ final class RegistryClient implements AutoCloseable {
     private final Map<String, HttpClient> clients = new HashMap<>();
 
     private final OtherAddresses others = new OtherAddresses();
-private final WebSettings settings;
+    private final WebSettings settings;
     private final @Nullable URI registry;
     private final EnvironmentProxies proxies;
     private final RetryPolicy retryPolicy;
@@ -99,7 +99,7 @@ private final WebSettings settings;
         }
         String server = uri.getScheme().equals("http") ? "" : uri.getHost() + ":" + port(uri);
         server += relay == null ? "" : " by " + relay.address();
-HttpClient client = clients.get(server);
+        HttpClient client = clients.get(server);
         if (client == null) {
             client =
                     HttpClient.newBuilder()
@@ -237,8 +237,15 @@ HttpClient client = clients.get(server);
     HttpResponse<InputStream> send(HttpRequest request, LongSupplier sent) throws IOException {
         URI uri = request.uri();
         ProxyRelay relay = others.relay(uri, port(uri));
-HttpRequest routed = relay == null ? request : HttpRequest.newBuilder(request, (_, _) -> true).version(HttpClient.Version.HTTP_1_1).header("Proxy-Authorization", relay.login()).build();
-CompletableFuture<HttpResponse<InputStream>> future = client(uri, relay).sendAsync(routed, HttpResponse.BodyHandlers.ofInputStream());
+        HttpRequest routed =
+                relay == null
+                        ? request
+                        : HttpRequest.newBuilder(request, (_, _) -> true)
+                                .version(HttpClient.Version.HTTP_1_1)
+                                .header("Proxy-Authorization", relay.login())
+                                .build();
+        CompletableFuture<HttpResponse<InputStream>> future =
+                client(uri, relay).sendAsync(routed, HttpResponse.BodyHandlers.ofInputStream());
         try {
             for (long before = -1; ; ) {
                 try {
@@ -265,10 +272,13 @@ CompletableFuture<HttpResponse<InputStream>> future = client(uri, relay).sendAsy
                     Duration.ZERO,
                     e);
         } catch (ExecutionException e) {
-            if (relay == null && OtherAddresses.isUnreachable(e.getCause()) && !isProxied(uri) && others.find(uri, port(uri))) {
-return send(request, sent);
-}
-throw failure(uri, e.getCause());
+            if (relay == null
+                    && OtherAddresses.isUnreachable(e.getCause())
+                    && !isProxied(uri)
+                    && others.find(uri, port(uri))) {
+                return send(request, sent);
+            }
+            throw failure(uri, e.getCause());
         }
     }
 
@@ -420,6 +430,6 @@ throw failure(uri, e.getCause());
         closed = true;
         clients.values().forEach(HttpClient::shutdownNow);
         proxies.close();
-others.close();
+        others.close();
     }
 }

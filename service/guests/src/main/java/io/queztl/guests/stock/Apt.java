@@ -24,12 +24,12 @@ import org.jspecify.annotations.Nullable;
 public final class Apt implements PackageSource {
     private static final int LIMIT_MINUTES = 60;
 
-private static final String NO_HOOKS =
-        """
-        #clear APT::Update::Pre-Invoke;
-        #clear APT::Update::Post-Invoke;
-        #clear APT::Update::Post-Invoke-Success;
-        """;
+    private static final String NO_HOOKS =
+            """
+            #clear APT::Update::Pre-Invoke;
+            #clear APT::Update::Post-Invoke;
+            #clear APT::Update::Post-Invoke-Success;
+            """;
 
     private final Path folder;
     private final AptSources sources;
@@ -187,9 +187,9 @@ private static final String NO_HOOKS =
         List<String> line = new ArrayList<>();
         line.add(command.getFirst());
         // As root, the host's hooks would clean the host's cache.
-line.add("-c");
-line.add(Files.writeString(folder.resolve("hooks.conf"), NO_HOOKS).toString());
-List<String> options = new ArrayList<>(sources.options());
+        line.add("-c");
+        line.add(Files.writeString(folder.resolve("hooks.conf"), NO_HOOKS).toString());
+        List<String> options = new ArrayList<>(sources.options());
         options.addAll(
                 List.of(
                         "Dir::State=" + folder,

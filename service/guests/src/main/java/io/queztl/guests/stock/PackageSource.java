@@ -84,10 +84,11 @@ public interface PackageSource {
      * @param file its path in the package, without a leading slash
      */
     default void extract(String packageName, String file, Path target) throws IOException {
-        extract(packageName, List.of(file), target); }
+        extract(packageName, List.of(file), target);
+    }
 
-/** Like {@link #extract(String, String, Path)}, for a file that has one of several paths. */
-default void extract(String packageName, List<String> files, Path target) throws IOException {
-new DebArchive(download(packageName)).extract(files::contains, files.getFirst(), target);
-}
+    /** Like {@link #extract(String, String, Path)}, for a file that has one of several paths. */
+    default void extract(String packageName, List<String> files, Path target) throws IOException {
+        new DebArchive(download(packageName)).extract(files::contains, files.getFirst(), target);
+    }
 }

@@ -2,6 +2,7 @@ package io.queztl.guests.foreign;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.Home;
@@ -13,7 +14,6 @@ import io.queztl.images.disk.Images;
 import io.queztl.testkit.Prerequisites;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.NetConfig;
-import java.io.File;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.charset.StandardCharsets;
@@ -29,7 +29,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 @Timeout(300)
 class VmImportTest {
-    private static final String OVF = """
+    private static final String OVF =
+            """
             <?xml version="1.0" encoding="UTF-8"?>
             <Envelope xmlns="http://schemas.dmtf.org/ovf/envelope/1" xmlns:ovf="http://schemas.dmtf.org/ovf/envelope/1"
                 xmlns:rasd="http://schemas.dmtf.org/wbem/wscim/1/cim-schema/2/CIM_ResourceAllocationSettingData"
@@ -50,7 +51,8 @@ class VmImportTest {
             </Envelope>
             """;
 
-    private static final String DOMAIN = """
+    private static final String DOMAIN =
+            """
             <domain type='kvm'><name>db</name><uuid>c7a5fdbd-edaf-9455-926a-d65c16db1809</uuid>
               <memory unit='KiB'>1048576</memory><vcpu placement='static' current='2'>4</vcpu>
               <os><type arch='x86_64' machine='pc-q35-7.2'>hvm</type></os>
@@ -64,7 +66,8 @@ class VmImportTest {
             </domain>
             """;
 
-    private static final String PROXMOX = """
+    private static final String PROXMOX =
+            """
             #a note
             boot: order=scsi1;ide2;net0
             cores: 2
@@ -95,7 +98,11 @@ class VmImportTest {
     }
 
     private void sh(String script) throws Exception {
-        Process shell = new ProcessBuilder("sh", "-ec", script).directory(folder.toFile()).redirectErrorStream(true).start();
+        Process shell =
+                new ProcessBuilder("sh", "-ec", script)
+                        .directory(folder.toFile())
+                        .redirectErrorStream(true)
+                        .start();
         String output = new String(shell.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         assertThat(shell.waitFor()).as(output).isZero();
     }
@@ -104,30 +111,47 @@ class VmImportTest {
         target = Files.createTempDirectory(folder, "vm");
         try (VmImport vm = VmImport.open(home, folder.resolve(file), null)) {
             losses = vm.losses();
-            return vm.write(target, null, List.of(), _ -> {}).name(vm.name()).cpus((int) vm.cpus()).memoryBytes(vm.memoryBytes()).build();
+            return vm.write(target, null, List.of(), _ -> {})
+                    .name(vm.name())
+                    .cpus((int) vm.cpus())
+                    .memoryBytes(vm.memoryBytes())
+                    .build();
         }
     }
 
     private void assertData(VmSpec spec) throws IOException {
         byte[] read = new byte[data.length];
-        try (DiskImage disk = Images.open(target.resolve(spec.devices(DiskConfig.class).getFirst().location()), ImageFormat.QCOW2, ImageOptions.READ_ONLY)) {
+        try (DiskImage disk =
+                Images.open(
+                        target.resolve(spec.devices(DiskConfig.class).getFirst().location()),
+                        ImageFormat.QCOW2,
+                        ImageOptions.READ_ONLY)) {
             disk.read(0, MemorySegment.ofArray(read));
         }
         assertThat(read).isEqualTo(data);
     }
 
     private void assertRefused(String file, String reason) {
-        assertThatThrownBy(() -> imported(file)).isInstanceOf(IOException.class).hasMessageContaining(reason);
+        assertThatThrownBy(() -> imported(file))
+                .isInstanceOf(IOException.class)
+                .hasMessageContaining(reason);
     }
 
     private static String summary(VmSpec spec) {
-        return "%s %d %d %s %s".formatted(spec.name(), spec.cpus(), spec.memoryBytes() >> 20, ((Guest.Firmware) spec.guest()).firmware(), spec.devices(NetConfig.class).getFirst().mac());
+        return "%s %d %d %s %s"
+                .formatted(
+                        spec.name(),
+                        spec.cpus(),
+                        spec.memoryBytes() >> 20,
+                        ((Guest.Firmware) spec.guest()).firmware(),
+                        spec.devices(NetConfig.class).getFirst().mac());
     }
 
     @Test
     void ova_givesItsSizeFirmwareAddressAndData_unlessItIsDamaged() throws Exception {
         Files.writeString(folder.resolve("web.ovf"), OVF);
-        sh("""
+        sh(
+                """
                 qemu-img convert -O vmdk -o subformat=streamOptimized data.raw web-disk1.vmdk
                 sha256sum --tag web.ovf web-disk1.vmdk | sed 's/ (/(/; s/ =/=/' >web.mf
                 tar cf web.ova web.ovf web.mf web-disk1.vmdk
@@ -141,7 +165,8 @@ class VmImportTest {
 
         assertThat(summary(spec)).isEqualTo("Web-server 2 2048 ovmf 00:50:56:aa:bb:cc");
         assertData(spec);
-        assertThat(String.join("\n", losses)).contains("USB controller", "VmxNet3", "UEFI boot entries");
+        assertThat(String.join("\n", losses))
+                .contains("USB controller", "VmxNet3", "UEFI boot entries");
         assertRefused("short.ova", "not a complete tar archive");
         assertRefused("lacking.ova", "lacks its file 'web-disk1.vmdk'");
         assertRefused("changed.ova", "does not match the checksum");
@@ -170,13 +195,16 @@ class VmImportTest {
         Files.write(folder.resolve("vm-100-disk-0"), new byte[4096]);
         VmSpec shop = imported("100.conf");
         assertThat(summary(shop)).isEqualTo("shop 4 4096 seabios bc:24:11:0a:0b:0c");
-        assertThat(shop.devices(DiskConfig.class)).map(DiskConfig::serial).containsExactly("boot", "");
+        assertThat(shop.devices(DiskConfig.class))
+                .map(DiskConfig::serial)
+                .containsExactly("boot", "");
         assertData(shop);
     }
 
     @Test
     void sourceThatNamesAnotherFile_isRefused() throws Exception {
-        sh("""
+        sh(
+                """
                 qemu-img convert -O vmdk data.raw base.vmdk
                 qemu-img create -q -f vmdk -b base.vmdk -F vmdk child.vmdk
                 qemu-img create -q -f vmdk -o subformat=monolithicFlat list.vmdk 1M
@@ -187,9 +215,14 @@ class VmImportTest {
                 """);
         Files.writeString(folder.resolve("up.ovf"), OVF.replace("web-disk1.vmdk", "../base.vmdk"));
         Files.writeString(folder.resolve("link.xml"), DOMAIN.replace("data.raw", "link.raw"));
-        Files.writeString(folder.resolve("inner/path.xml"), DOMAIN.replace("/var/lib/libvirt/images", folder.toString()));
-        Files.writeString(folder.resolve("entity.xml"), "<!DOCTYPE domain [<!ENTITY x SYSTEM 'data.raw'>]>" + DOMAIN);
-        Files.writeString(folder.resolve("huge.xml"), DOMAIN.replace("1048576", "99999999999999999"));
+        Files.writeString(
+                folder.resolve("inner/path.xml"),
+                DOMAIN.replace("/var/lib/libvirt/images", folder.toString()));
+        Files.writeString(
+                folder.resolve("entity.xml"),
+                "<!DOCTYPE domain [<!ENTITY x SYSTEM 'data.raw'>]>" + DOMAIN);
+        Files.writeString(
+                folder.resolve("huge.xml"), DOMAIN.replace("1048576", "99999999999999999"));
 
         assertRefused("child.vmdk", "only the changes");
         assertRefused("list.vmdk", "names other files");

@@ -2,6 +2,7 @@ package io.queztl.guests.identity;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.CloudInit;
 import io.queztl.api.spec.FirstBoot;
@@ -30,7 +31,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 class StoredIdentityTest {
     /** As 0.6.0 has written it. */
-    private static final String FIXTURE = """
+    private static final String FIXTURE =
+            """
             {"version":1,"uuid":"8c5c1f0e-3b1d-3a57-9d0c-5f2f6c1b7a10","devices":[{"key":"disk","slot":2},\
             {"key":"disk","slot":5},{"key":"net user","slot":7,"mac":"06:11:22:33:44:55"},\
             {"key":"net user","slot":8,"mac":"06:11:22:33:44:66"}],"added":1}
@@ -48,7 +50,9 @@ class StoredIdentityTest {
         return VmSpec.builder(new Guest.Firmware("seabios", null, false, init))
                 .disk(folder.resolve("a.raw"), ImageFormat.RAW, false)
                 .disk(folder.resolve("b.raw"), ImageFormat.RAW, false)
-                .device(card()).device(card()).build();
+                .device(card())
+                .device(card())
+                .build();
     }
 
     private NetConfig card() {
@@ -68,7 +72,8 @@ class StoredIdentityTest {
         identity.record();
 
         List<DeviceConfig> moved = new ArrayList<>(spec().devices());
-        moved.replaceAll(each -> each instanceof DiskConfig disk ? disk.at(disk.location() + ".moved") : each);
+        moved.replaceAll(each ->
+                each instanceof DiskConfig disk ? disk.at(disk.location() + ".moved") : each);
         MachineIdentity after = identity.ofNextBoot(spec().toBuilder().devices(moved).build());
         assertThat(after.macs()).containsExactly(before.next(), before.next());
         assertThat(after.uuid()).isNull();
@@ -87,8 +92,11 @@ class StoredIdentityTest {
         identity.added(after, 0);
 
         MachineIdentity machine = identity.ofNextBoot(after);
-        assertThat(machine.slots()).isEqualTo(Map.of(DiskConfig.class, List.of(3), NetConfig.class, List.of(6, 7)));
-        assertThat(machine.macs()).containsExactly(macs.getLast(), promised).doesNotContain(macs.getFirst());
+        assertThat(machine.slots())
+                .isEqualTo(Map.of(DiskConfig.class, List.of(3), NetConfig.class, List.of(6, 7)));
+        assertThat(machine.macs())
+                .containsExactly(macs.getLast(), promised)
+                .doesNotContain(macs.getFirst());
     }
 
     @Test
@@ -98,23 +106,35 @@ class StoredIdentityTest {
         StoredIdentity identity = new StoredIdentity(home(), vm);
         MachineIdentity original = identity.forRun(spec());
         assertThat(original.uuid()).hasToString("8c5c1f0e-3b1d-3a57-9d0c-5f2f6c1b7a10");
-        assertThat(original.macs()).map(String::valueOf).containsExactly("06:11:22:33:44:55", "06:11:22:33:44:66");
+        assertThat(original.macs())
+                .map(String::valueOf)
+                .containsExactly("06:11:22:33:44:55", "06:11:22:33:44:66");
         assertThat(original.slot(NetConfig.class, 1)).isEqualTo(8);
 
         identity.makeCopy();
 
         MachineIdentity copy = identity.forRun(spec());
         assertThat(copy.uuid()).isNotNull().isNotEqualTo(original.uuid());
-        assertThat(copy.macs()).hasSize(2).doesNotHaveDuplicates().doesNotContainAnyElementsOf(original.macs());
+        assertThat(copy.macs())
+                .hasSize(2)
+                .doesNotHaveDuplicates()
+                .doesNotContainAnyElementsOf(original.macs());
         assertThat(copy.slots()).isEqualTo(original.slots());
     }
 
     @Test
     void damagedFile_stopsTheStart_andSaysWhatToDo() throws IOException {
         StoredVm vm = create();
-        for (String text : List.of("{", FIXTURE.replace(":8,", ":7,"), FIXTURE.replace(":8,", ":99,"), FIXTURE.replace("06:", "07:"))) {
+        for (String text :
+                List.of(
+                        "{",
+                        FIXTURE.replace(":8,", ":7,"),
+                        FIXTURE.replace(":8,", ":99,"),
+                        FIXTURE.replace("06:", "07:"))) {
             Files.writeString(vm.folder().resolve("machine.json"), text);
-            assertThatThrownBy(() -> new StoredIdentity(home(), vm).forRun(spec())).isInstanceOf(CommandException.class).hasMessageContaining("restore the file");
+            assertThatThrownBy(() -> new StoredIdentity(home(), vm).forRun(spec()))
+                    .isInstanceOf(CommandException.class)
+                    .hasMessageContaining("restore the file");
         }
     }
 }

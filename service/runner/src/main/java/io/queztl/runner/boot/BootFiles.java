@@ -1,8 +1,5 @@
 package io.queztl.runner.boot;
 
-import io.queztl.linux.DurableFiles;
-import java.nio.file.Files;
-import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.api.spec.CgroupLimits;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
@@ -10,6 +7,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
+import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.guests.kernel.KernelCommandLine;
 import io.queztl.guests.kernel.OwnKernel;
 import io.queztl.guests.oci.DiskKernel;
@@ -19,6 +17,7 @@ import io.queztl.guests.stock.StockGuest;
 import io.queztl.guests.stock.StockInitramfs;
 import io.queztl.guests.stock.StockModules;
 import io.queztl.images.archive.ElTorito;
+import io.queztl.linux.DurableFiles;
 import io.queztl.machine.cpu.Accelerator;
 import io.queztl.runner.console.StdioMode;
 import io.queztl.vmm.builder.MachineBuilder;
@@ -29,6 +28,7 @@ import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Consumer;
@@ -388,7 +388,9 @@ public final class BootFiles implements AutoCloseable {
                 guest.withDisks(installedKernel(kernel, options, requested.linux()), root), null);
     }
 
-    private VmConfig firmware(Guest.Firmware requested, @Nullable CloudSeed seed) throws IOException { StockFirmware found =
+    private VmConfig firmware(Guest.Firmware requested, @Nullable CloudSeed seed)
+            throws IOException {
+        StockFirmware found =
                 switch (requested.firmware()) {
                     case "seabios" -> StockFirmware.seabios(cache, progress);
                     case "ovmf" -> StockFirmware.ovmf(cache, progress);
@@ -397,18 +399,21 @@ public final class BootFiles implements AutoCloseable {
                             new StockFirmware(Path.of(requested.firmware()), requested.variables());
                 };
         Path keep = requested.variables() instanceof Path named ? named : ownVariables(found);
-FirmwareConfig parts = new FirmwareConfig(found.rom(), found.variables(), keep, requested.debug());
-return complete(machine(VmConfig.of(parts)), seed); }
+        FirmwareConfig parts =
+                new FirmwareConfig(found.rom(), found.variables(), keep, requested.debug());
+        return complete(machine(VmConfig.of(parts)), seed);
+    }
 
-/** Creates the file now, since the target of a migration opens it only when it is confined. */
-private @Nullable Path ownVariables(StockFirmware firmware) throws IOException {
-if (!(files.vmFolder() instanceof Path folder && firmware.variables() instanceof Path template)) {
-return null;
-}
-Path file = folder.resolve(StoredIdentity.VARIABLES);
-if (!Files.exists(file)) {
-DurableFiles.create(file, Files.readAllBytes(template));
-}
-return file;
-}
+    /** Creates the file now, since the target of a migration opens it only when it is confined. */
+    private @Nullable Path ownVariables(StockFirmware firmware) throws IOException {
+        if (!(files.vmFolder() instanceof Path folder
+                && firmware.variables() instanceof Path template)) {
+            return null;
+        }
+        Path file = folder.resolve(StoredIdentity.VARIABLES);
+        if (!Files.exists(file)) {
+            DurableFiles.create(file, Files.readAllBytes(template));
+        }
+        return file;
+    }
 }

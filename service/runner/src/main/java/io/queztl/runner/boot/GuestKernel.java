@@ -47,7 +47,9 @@ public final class GuestKernel {
         OwnKernel custom = custom(home, linux);
         boolean has =
                 custom == null
-                        || (Files.exists(custom.config()) || !StockModules.has(custom.folder(), StockModules.SHARE)) && StockModules.has(custom.folder(), StockModules.VIRTIO_FS);
+                        || (Files.exists(custom.config())
+                                        || !StockModules.has(custom.folder(), StockModules.SHARE))
+                                && StockModules.has(custom.folder(), StockModules.VIRTIO_FS);
         return has ? Protocol.VIRTIOFS : Protocol.NINEP;
     }
 

@@ -1,6 +1,5 @@
 package io.queztl.runner.control;
 
-import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.api.control.ControlException;
 import io.queztl.api.control.Operation;
 import io.queztl.api.spec.PublishedPorts;
@@ -10,8 +9,8 @@ import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
-import io.queztl.devices.net.MacAddress;
 import io.queztl.devices.net.user.PortForward;
+import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.linux.Reasons;
 import io.queztl.runner.lease.LeaseWatch;
 import io.queztl.store.snapshot.CloneSpec;
@@ -120,7 +119,8 @@ public final class DeviceControl {
      * interface.
      */
     private Operation.Slot attach(NetConfig card) throws ControlException, InterruptedException {
-        NetConfig addressed = card.mac() == null ? card.of(new StoredIdentity(home, lock.vm()).nextMac()) : card;
+        NetConfig addressed =
+                card.mac() == null ? card.of(new StoredIdentity(home, lock.vm()).nextMac()) : card;
         return attach(
                 addressed, card.link() instanceof NetConfig.UserLink ? card : addressed, null);
     }

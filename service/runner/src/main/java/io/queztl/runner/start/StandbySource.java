@@ -58,10 +58,10 @@ public final class StandbySource implements VmSource {
             VmConfig config = connect(generic, context, image);
             List<VirtioNet> cards = generic.vm().devices(VirtioNet.class);
             List<MacAddress> lasting = context.identity().macs();
-if (!cards.isEmpty() && !lasting.isEmpty()) {
-cards.getFirst().adoptMac(lasting.getFirst());
-}
-MacAddress mac = cards.isEmpty() ? null : cards.getFirst().mac();
+            if (!cards.isEmpty() && !lasting.isEmpty()) {
+                cards.getFirst().adoptMac(lasting.getFirst());
+            }
+            MacAddress mac = cards.isEmpty() ? null : cards.getFirst().mac();
             GuestProgram command =
                     new DeferredEntrypoint(image, spec, context.stdio(), address)
                             .program(context.home(), shares, mac);

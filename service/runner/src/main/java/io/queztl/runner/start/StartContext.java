@@ -1,12 +1,11 @@
 package io.queztl.runner.start;
 
-import io.queztl.vmm.config.MachineIdentity;
-import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.Progress;
+import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.runner.console.GuestEndpoints;
 import io.queztl.runner.console.StdioMode;
 import io.queztl.runner.control.ControlSocket;
@@ -15,6 +14,7 @@ import io.queztl.runner.cpu.SelectedAccelerator;
 import io.queztl.store.snapshot.SavedContainer;
 import io.queztl.store.vm.VmLock;
 import io.queztl.vmm.builder.MachineBuilder;
+import io.queztl.vmm.config.MachineIdentity;
 import io.queztl.vmm.config.VmConfig;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -39,7 +39,7 @@ public final class StartContext implements AutoCloseable {
     private final Consumer<String> progress;
     private @Nullable VmFactory factory;
     private @Nullable MachineIdentity identity;
-private boolean warned;
+    private boolean warned;
 
     /**
      * Creates the context of a run.
@@ -110,16 +110,21 @@ private boolean warned;
                     SelectedAccelerator.of(home, spec, history, stdio.io().err(), progress);
             factory =
                     new VmFactory(home, spec, stdio, vmFolder(), progress, accelerator, networks());
-factory.identity(identity());
-} return factory; }
+            factory.identity(identity());
+        }
+        return factory;
+    }
 
-/** What the guest of a persistent VM has seen of its machine at earlier boots. */
-MachineIdentity identity() {
-if (identity == null) {
-identity = lock == null ? MachineIdentity.NONE : new StoredIdentity(home, lock.vm()).forRun(spec);
-}
-return identity;
-}
+    /** What the guest of a persistent VM has seen of its machine at earlier boots. */
+    MachineIdentity identity() {
+        if (identity == null) {
+            identity =
+                    lock == null
+                            ? MachineIdentity.NONE
+                            : new StoredIdentity(home, lock.vm()).forRun(spec);
+        }
+        return identity;
+    }
 
     /** Connects the VM to named networks, under the host names that it has when it joins. */
     NetworkAccess networks() {

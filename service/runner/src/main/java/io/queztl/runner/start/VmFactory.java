@@ -1,7 +1,5 @@
 package io.queztl.runner.start;
 
-import io.queztl.runner.boot.Preboot;
-import io.queztl.vmm.config.MachineIdentity;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.SharedRoot;
 import io.queztl.api.spec.VmSpec;
@@ -12,6 +10,7 @@ import io.queztl.guests.oci.RootDisk;
 import io.queztl.linux.Log;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.runner.boot.BootFiles;
+import io.queztl.runner.boot.Preboot;
 import io.queztl.runner.console.StatusPort;
 import io.queztl.runner.console.StdioMode;
 import io.queztl.runner.console.TrackedOutput;
@@ -20,6 +19,7 @@ import io.queztl.runner.gpu.GpuServices;
 import io.queztl.vmm.builder.MachineBuilder;
 import io.queztl.vmm.builder.VirtualMachine;
 import io.queztl.vmm.config.GpuConfig;
+import io.queztl.vmm.config.MachineIdentity;
 import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.snapshot.SavedMachine;
@@ -45,7 +45,7 @@ public final class VmFactory implements AutoCloseable {
     private @Nullable VmConfig bootConfig;
     private @Nullable BootCache bootCache;
     private boolean bootCacheKnown;
-private MachineIdentity identity = MachineIdentity.NONE;
+    private MachineIdentity identity = MachineIdentity.NONE;
 
     /**
      * @param vmFolder the folder for the VM's root disk; null if the disk is deleted with the VM
@@ -69,10 +69,10 @@ private MachineIdentity identity = MachineIdentity.NONE;
     }
 
     void identity(MachineIdentity own) {
-identity = own;
-}
+        identity = own;
+    }
 
-SelectedAccelerator accelerator() {
+    SelectedAccelerator accelerator() {
         return accelerator;
     }
 
@@ -104,8 +104,8 @@ SelectedAccelerator accelerator() {
                             && (vmFolder != null && RootDisk.hasDisk(vmFolder)
                                     || SharedRoot.of(spec) != null);
             // Only a bare guest is cached before it has seen the slots.
-boolean moved = !identity.slots().isEmpty() && !Preboot.isBare(spec);
-bootCache = ownKernel || moved ? null : BootCache.of(home, spec, accelerator.cpuKey());
+            boolean moved = !identity.slots().isEmpty() && !Preboot.isBare(spec);
+            bootCache = ownKernel || moved ? null : BootCache.of(home, spec, accelerator.cpuKey());
         }
         return bootCache;
     }
@@ -160,7 +160,8 @@ bootCache = ownKernel || moved ? null : BootCache.of(home, spec, accelerator.cpu
                 new MachineBuilder(config, accelerator.accelerator())
                         .firmwareDebug(io.err())
                         .networks(networks)
-                        .slots(spec.slots()).identity(identity)
+                        .slots(spec.slots())
+                        .identity(identity)
                         .console(console)
                         .second(status);
         if (!config.devices(GpuConfig.class).isEmpty()) {

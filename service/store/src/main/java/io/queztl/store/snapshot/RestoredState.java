@@ -282,31 +282,31 @@ public final class RestoredState {
             checkBase(0);
         }
         List<String> overlays = overlays(definition);
-for (DiskConfig disk : definition.devices(DiskConfig.class)) {
-if (overlays.contains(disk.location())) {
-checkBase(overlays.indexOf(disk.location()) - first);
-}
-}
-return withOverlays(definition).booting(CloneSpec.onOwnRoot(definition.guest(), null));
-}
+        for (DiskConfig disk : definition.devices(DiskConfig.class)) {
+            if (overlays.contains(disk.location())) {
+                checkBase(overlays.indexOf(disk.location()) - first);
+            }
+        }
+        return withOverlays(definition).booting(CloneSpec.onOwnRoot(definition.guest(), null));
+    }
 
-/** Returns a definition with the VM's overlays, if it has any, in place of its disks. */
-public VmSpec withOverlays(VmSpec definition) throws IOException {
-if (!exists()) {
-return definition;
-}
-List<String> overlays = overlays(definition);
-List<DeviceConfig> devices = new ArrayList<>(definition.devices());
-for (int i = 0; i < devices.size(); i++) {
-if (devices.get(i) instanceof DiskConfig disk && overlays.contains(disk.location())) {
-int index = overlays.indexOf(disk.location());
-devices.set(i, disk.overlaid(folder.resolve(overlayName(index)).toString()));
-}
-}
-return definition.toBuilder().devices(devices).build();
-}
+    /** Returns a definition with the VM's overlays, if it has any, in place of its disks. */
+    public VmSpec withOverlays(VmSpec definition) throws IOException {
+        if (!exists()) {
+            return definition;
+        }
+        List<String> overlays = overlays(definition);
+        List<DeviceConfig> devices = new ArrayList<>(definition.devices());
+        for (int i = 0; i < devices.size(); i++) {
+            if (devices.get(i) instanceof DiskConfig disk && overlays.contains(disk.location())) {
+                int index = overlays.indexOf(disk.location());
+                devices.set(i, disk.overlaid(folder.resolve(overlayName(index)).toString()));
+            }
+        }
+        return definition.toBuilder().devices(devices).build();
+    }
 
-private List<String> overlays(VmSpec definition) throws IOException {
+    private List<String> overlays(VmSpec definition) throws IOException {
         return Files.exists(folder.resolve(OVERLAYS))
                 ? pinned()
                 : definition.devices(DiskConfig.class).stream()

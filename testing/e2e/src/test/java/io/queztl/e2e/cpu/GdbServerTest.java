@@ -99,12 +99,16 @@ class GdbServerTest {
                 assertThat(gdb.ask("qXfer:features:read:target.xml:0,40")).startsWith("m<?xml");
                 assertThat(gdb.rip()).isEqualTo(ENTRY);
                 assertThat(gdb.ask("m100020,7")).isEqualTo(CODE);
-assertThat(gdb.ask("m40e,2")).as("the BIOS data area").isEqualTo("c09f");
-assertThat(gdb.ask("m413,2")).as("639 KiB").isEqualTo("7f02");
-assertThat(Long.reverseBytes(Long.parseUnsignedLong(gdb.ask("p3c"), 16)) & 1).as("CR0.PE").isOne();
-assertThat(gdb.ask("P3c=0000000000000000")).isEqualTo("E01");
-assertThat(gdb.ask("qRcmd,696e666f2076657273696f6e")).as("info version").startsWith("O51");
-assertThat(gdb.receive()).isEqualTo("OK");
+                assertThat(gdb.ask("m40e,2")).as("the BIOS data area").isEqualTo("c09f");
+                assertThat(gdb.ask("m413,2")).as("639 KiB").isEqualTo("7f02");
+                assertThat(Long.reverseBytes(Long.parseUnsignedLong(gdb.ask("p3c"), 16)) & 1)
+                        .as("CR0.PE")
+                        .isOne();
+                assertThat(gdb.ask("P3c=0000000000000000")).isEqualTo("E01");
+                assertThat(gdb.ask("qRcmd,696e666f2076657273696f6e"))
+                        .as("info version")
+                        .startsWith("O51");
+                assertThat(gdb.receive()).isEqualTo("OK");
                 assertThat(gdb.ask("m90000000,8")).isEqualTo("E14");
 
                 assertThat(gdb.ask("vCont;s:1")).isEqualTo("T05thread:1;");

@@ -1,6 +1,7 @@
 package io.queztl.e2e.guests;
 
 import static org.assertj.core.api.Assertions.assertThat;
+
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.testkit.LongTest;
 import java.io.IOException;
@@ -14,8 +15,9 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(900)
 class SameMachineTest extends OwnFoldersFixture {
     /** Prints a line for each card and disk: its slot, and its address or serial number. */
-    private static final String DEVICES = "for each in /sys/class/net/eth*/address /sys/block/vd*/serial; do"
-            + " echo $(realpath ${each%/*}/device/..) $(cat $each); done | sed 's/.*0000:00://' | sort";
+    private static final String DEVICES =
+            "for each in /sys/class/net/eth*/address /sys/block/vd*/serial; do"
+                    + " echo $(realpath ${each%/*}/device/..) $(cat $each); done | sed 's/.*0000:00://' | sort";
 
     private List<String> devices(String vm) throws Exception {
         return own.done("exec", vm, "sh", "-c", DEVICES).lines().toList();
@@ -33,7 +35,15 @@ class SameMachineTest extends OwnFoldersFixture {
     @Test
     @LongTest
     void addressesSlotsAndSerials_surviveChangesRollbacksMigrationsAndBackups() throws Exception {
-        own.done("run", "-d", "--name=a", "-m192M", "--disk=" + disk("one"), "--disk=" + disk("two"), "--net=user", "--net=user");
+        own.done(
+                "run",
+                "-d",
+                "--name=a",
+                "-m192M",
+                "--disk=" + disk("one"),
+                "--disk=" + disk("two"),
+                "--net=user",
+                "--net=user");
         List<String> expected = new ArrayList<>(devices("a"));
         assertThat(expected).hasSize(4);
 
@@ -65,7 +75,12 @@ class SameMachineTest extends OwnFoldersFixture {
         String backups = folder.resolve("backups").toString();
         own.done("backup", "create", "a", "--to", backups);
         own.done("backup", "restore", "a", "--from", backups, "--name=copy", "--start");
-        assertThat(devices("copy")).as("a copy has other addresses").hasSize(4).filteredOn(expected::contains).hasSize(2).noneMatch(line -> line.contains(" 06:"));
+        assertThat(devices("copy"))
+                .as("a copy has other addresses")
+                .hasSize(4)
+                .filteredOn(expected::contains)
+                .hasSize(2)
+                .noneMatch(line -> line.contains(" 06:"));
         own.done("rm", "-f", "a", "copy");
         own.done("backup", "restore", "a", "--from", backups, "--start");
         assertThat(devices("a")).as("restored from the backup").isEqualTo(expected);

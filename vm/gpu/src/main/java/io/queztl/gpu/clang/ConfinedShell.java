@@ -1,8 +1,6 @@
 package io.queztl.gpu.clang;
 
 import io.queztl.linux.ConfinedStart;
-import io.queztl.linux.Confinement;
-import io.queztl.linux.LinuxException;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
@@ -12,8 +10,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.FutureTask;
 
 /**
  * A shell that runs the toolchain's programs, one at a time. It starts with the VM, whose process
@@ -77,7 +73,7 @@ final class ConfinedShell implements AutoCloseable {
         builder.redirectError(ProcessBuilder.Redirect.DISCARD).environment().clear();
         builder.environment().put("LD_LIBRARY_PATH", tools.libraries().toString());
         process = ConfinedStart.of(builder, readable, writable, "the compiler");
-commands = process.outputWriter();
+        commands = process.outputWriter();
         statuses = process.inputReader();
     }
 

@@ -1,13 +1,11 @@
 package io.queztl.vmm.acpi;
 
-import org.jspecify.annotations.Nullable;
-import java.util.UUID;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.vmm.layout.Layout;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
-/**
- * Tells the guest who made the machine, and which one it is (SMBIOS 3.0, DMTF DSP0134).
- */
+/** Tells the guest who made the machine, and which one it is (SMBIOS 3.0, DMTF DSP0134). */
 public final class Smbios {
     private static final String VENDOR = "Queztl";
     private static final int ENTRY_BYTES = 24, ENTRY_CHECKSUM = 5, STRUCTURES_OFFSET = 32;
@@ -17,37 +15,43 @@ public final class Smbios {
 
     /** Writes the entry point and the structures to {@link Layout#SMBIOS}. */
     public static void write(GuestMemory memory, @Nullable UUID uuid) {
-byte[] structures = structures(uuid);
-memory.write(Layout.SMBIOS, entry(structures));
-memory.write(Layout.SMBIOS + STRUCTURES_OFFSET, structures);
-}
+        byte[] structures = structures(uuid);
+        memory.write(Layout.SMBIOS, entry(structures));
+        memory.write(Layout.SMBIOS + STRUCTURES_OFFSET, structures);
+    }
 
-/**
- * Returns the structures.
- *
- * @param uuid null for a machine that may be cached, whose copies would all have the same
- */
-public static byte[] structures(@Nullable UUID uuid) {
-return new ByteWriter().bytes(bios()).bytes(system(uuid)).bytes(chassis()).bytes(structure(END, new ByteWriter())).toBytes();
-}
+    /**
+     * Returns the structures.
+     *
+     * @param uuid null for a machine that may be cached, whose copies would all have the same
+     */
+    public static byte[] structures(@Nullable UUID uuid) {
+        return new ByteWriter()
+                .bytes(bios())
+                .bytes(system(uuid))
+                .bytes(chassis())
+                .bytes(structure(END, new ByteWriter()))
+                .toBytes();
+    }
 
-/** Returns the entry point. Firmware replaces the address in it. */
-public static byte[] entry(byte[] structures) {
-byte[] entry = new ByteWriter()
-.ascii("_SM3_")
-.u8(0)
-.u8(ENTRY_BYTES)
-.u8(3) // version 3.0.0
-.u16(0)
-.u16(1) // revision of the entry point
-.u32(structures.length)
-.u64(Layout.SMBIOS + STRUCTURES_OFFSET)
-.toBytes();
-entry[ENTRY_CHECKSUM] = AcpiTables.checksum(entry, entry.length);
-return entry;
-}
+    /** Returns the entry point. Firmware replaces the address in it. */
+    public static byte[] entry(byte[] structures) {
+        byte[] entry =
+                new ByteWriter()
+                        .ascii("_SM3_")
+                        .u8(0)
+                        .u8(ENTRY_BYTES)
+                        .u8(3) // version 3.0.0
+                        .u16(0)
+                        .u16(1) // revision of the entry point
+                        .u32(structures.length)
+                        .u64(Layout.SMBIOS + STRUCTURES_OFFSET)
+                        .toBytes();
+        entry[ENTRY_CHECKSUM] = AcpiTables.checksum(entry, entry.length);
+        return entry;
+    }
 
-private static byte[] bios() {
+    private static byte[] bios() {
         final int noCharacteristics = 1 << 3;
         final int acpi = 1;
         final int virtualMachine = 1 << 4;
@@ -66,18 +70,18 @@ private static byte[] bios() {
     }
 
     private static byte[] system(@Nullable UUID uuid) {
-long high = uuid == null ? 0 : uuid.getMostSignificantBits();
-long low = uuid == null ? 0 : uuid.getLeastSignificantBits();
+        long high = uuid == null ? 0 : uuid.getMostSignificantBits();
+        long low = uuid == null ? 0 : uuid.getLeastSignificantBits();
         final int wokenByPowerSwitch = 6;
         ByteWriter fields =
                 new ByteWriter()
                         .u8(1) // manufacturer
                         .u8(2) // product
                         .zeros(2) // version, serial number
-.u32(high >>> 32) // the UUID's first three fields are little-endian
-.u16(high >>> 16 & 0xffff)
-.u16(high & 0xffff)
-.u64(Long.reverseBytes(low))
+                        .u32(high >>> 32) // the UUID's first three fields are little-endian
+                        .u16(high >>> 16 & 0xffff)
+                        .u16(high & 0xffff)
+                        .u64(Long.reverseBytes(low))
                         .u8(wokenByPowerSwitch)
                         .zeros(2); // SKU, family
         return structure(SYSTEM, fields, VENDOR, "Queztl VM");

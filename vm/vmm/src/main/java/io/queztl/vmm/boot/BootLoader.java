@@ -17,9 +17,9 @@ import java.nio.file.Path;
  */
 public final class BootLoader {
     /** Offsets in the BIOS data area. */
-private static final int EBDA_SEGMENT = 0x0e, LOW_MEMORY_KIB = 0x13;
+    private static final int EBDA_SEGMENT = 0x0e, LOW_MEMORY_KIB = 0x13;
 
-private BootLoader() {}
+    private BootLoader() {}
 
     /**
      * Loads the guest and says how to enter it.
@@ -38,7 +38,7 @@ private BootLoader() {}
             Bytes kernel = new Bytes(BootFile.map("kernel", request.kernel(), arena));
             BootEntry entry = load(request, kernel, memory);
             entry.writeTables(memory);
-writeBiosData(memory);
+            writeBiosData(memory);
             return entry;
         } catch (InternalError e) {
             // What reading a mapped file that was truncated meanwhile, or a failing disk, ends in.
@@ -66,12 +66,12 @@ writeBiosData(memory);
     }
 
     /** Xen, for one, takes the end of low memory from there and not from its boot information. */
-private static void writeBiosData(GuestMemory memory) {
-memory.write16(Layout.BIOS_DATA + EBDA_SEGMENT, (int) (Layout.EBDA >> 4));
-memory.write16(Layout.BIOS_DATA + LOW_MEMORY_KIB, (int) (Layout.EBDA >> 10));
-}
+    private static void writeBiosData(GuestMemory memory) {
+        memory.write16(Layout.BIOS_DATA + EBDA_SEGMENT, (int) (Layout.EBDA >> 4));
+        memory.write16(Layout.BIOS_DATA + LOW_MEMORY_KIB, (int) (Layout.EBDA >> 10));
+    }
 
-private static BootEntry load(BootRequest request, Bytes kernel, GuestMemory memory) {
+    private static BootEntry load(BootRequest request, Bytes kernel, GuestMemory memory) {
         String name = request.kernel().toString();
         Protocol wanted = request.protocol();
         if (BzImage.matches(kernel)) {

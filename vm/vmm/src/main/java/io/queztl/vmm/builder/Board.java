@@ -1,6 +1,5 @@
 package io.queztl.vmm.builder;
 
-import io.queztl.vmm.config.MachineIdentity;
 import io.queztl.devices.irq.IoApic;
 import io.queztl.devices.irq.IrqRouter;
 import io.queztl.devices.irq.Pic;
@@ -26,6 +25,7 @@ import io.queztl.machine.memory.GuestMemory;
 import io.queztl.machine.node.Distribution;
 import io.queztl.machine.time.TimerThread;
 import io.queztl.machine.time.VmClock;
+import io.queztl.vmm.config.MachineIdentity;
 import io.queztl.vmm.config.VfioConfig;
 import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.config.VmException;
@@ -127,7 +127,7 @@ final class Board {
     /** Null unless the machine is the target of a migration; set before devices are added. */
     @Nullable IncomingMachine incoming;
 
-MachineIdentity identity = MachineIdentity.NONE;
+    MachineIdentity identity = MachineIdentity.NONE;
 
     /** The parts of the devices that the guest cannot see yet; see {@link MachineBuilder#bare}. */
     volatile Set<String> hiddenParts = Set.of();

@@ -1,7 +1,5 @@
 package io.queztl.vmm.builder;
 
-import io.queztl.vmm.acpi.Smbios;
-import java.util.UUID;
 import io.queztl.devices.firmware.FwCfg;
 import io.queztl.devices.firmware.Pflash;
 import io.queztl.devices.firmware.ShadowRam;
@@ -14,6 +12,7 @@ import io.queztl.machine.memory.RamRegion;
 import io.queztl.vmm.acpi.AcpiLinker;
 import io.queztl.vmm.acpi.AcpiMachine;
 import io.queztl.vmm.acpi.PciWindows;
+import io.queztl.vmm.acpi.Smbios;
 import io.queztl.vmm.config.FirmwareConfig;
 import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.layout.Layout;
@@ -22,6 +21,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.UUID;
 import java.util.function.Supplier;
 
 /** What a machine has when firmware boots it: ROM, flash, and the device that tells it the rest. */
@@ -104,11 +104,11 @@ final class FirmwareDevices {
             cfg.file("bootorder", list.getBytes(StandardCharsets.US_ASCII));
         }
         if (board.identity.uuid() instanceof UUID uuid) {
-byte[] structures = Smbios.structures(uuid);
-cfg.file("etc/smbios/smbios-anchor", Smbios.entry(structures));
-cfg.file("etc/smbios/smbios-tables", structures);
-}
-Supplier<AcpiLinker> tables = () -> AcpiLinker.of(machine.withPci(pci(board, bridge)));
+            byte[] structures = Smbios.structures(uuid);
+            cfg.file("etc/smbios/smbios-anchor", Smbios.entry(structures));
+            cfg.file("etc/smbios/smbios-tables", structures);
+        }
+        Supplier<AcpiLinker> tables = () -> AcpiLinker.of(machine.withPci(pci(board, bridge)));
         cfg.file(AcpiLinker.TABLES_FILE, TABLES_BYTES, () -> tables.get().tables());
         cfg.file(AcpiLinker.RSDP_FILE, RSDP_BYTES, () -> tables.get().rsdp());
         cfg.file(AcpiLinker.SCRIPT_FILE, SCRIPT_BYTES, () -> tables.get().script());

@@ -1,6 +1,5 @@
 package io.queztl.vmm.builder;
 
-import io.queztl.vmm.config.MachineIdentity;
 import io.queztl.devices.StandardDevices;
 import io.queztl.devices.legacy.ResetControl;
 import io.queztl.devices.pci.PciHostBridge;
@@ -21,6 +20,7 @@ import io.queztl.vmm.boot.BootEntry;
 import io.queztl.vmm.boot.BootLoader;
 import io.queztl.vmm.config.FirmwareConfig;
 import io.queztl.vmm.config.GpuConfig;
+import io.queztl.vmm.config.MachineIdentity;
 import io.queztl.vmm.config.MemorySize;
 import io.queztl.vmm.config.PanicConfig;
 import io.queztl.vmm.config.PciSlot;
@@ -56,7 +56,7 @@ public final class MachineBuilder {
     private @Nullable IncomingMachine incoming;
     private @Nullable List<PciSlot> givenSlots;
     private MachineIdentity identity = MachineIdentity.NONE;
-private boolean bare;
+    private boolean bare;
 
     /** Builds what {@code config} says, its CPUs made by {@code accelerator}. */
     public MachineBuilder(VmConfig config, Accelerator accelerator) {
@@ -142,12 +142,12 @@ private boolean bare;
     }
 
     /** Gives the machine the addresses, slots and UUID of its earlier boots. */
-public MachineBuilder identity(MachineIdentity own) {
-identity = own;
-return this;
-}
+    public MachineBuilder identity(MachineIdentity own) {
+        identity = own;
+        return this;
+    }
 
-/** Builds an empty machine for a migration to fill, instead of booting it. */
+    /** Builds an empty machine for a migration to fill, instead of booting it. */
     public MachineBuilder incoming(IncomingMachine machine) {
         incoming = machine;
         return this;
@@ -229,7 +229,7 @@ return this;
         memory.bootBytes(config.bootMemory());
         Board board = new Board(config, accelerator, memory, finder, closer);
         board.incoming = incoming;
-board.identity = identity;
+        board.identity = identity;
         for (GpuConfig gpu : config.devices(GpuConfig.class)) {
             if (gpus == null) {
                 throw new VmException(

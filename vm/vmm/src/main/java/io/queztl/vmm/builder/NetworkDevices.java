@@ -1,7 +1,5 @@
 package io.queztl.vmm.builder;
 
-import io.queztl.vmm.config.DiskConfig;
-import java.util.Iterator;
 import io.queztl.devices.net.CapturingNetwork;
 import io.queztl.devices.net.LimitedNetwork;
 import io.queztl.devices.net.MacAddress;
@@ -12,23 +10,25 @@ import io.queztl.devices.net.SwitchNetwork;
 import io.queztl.devices.net.TapNetwork;
 import io.queztl.devices.net.migration.MigratableNetwork;
 import io.queztl.devices.virtio.net.VirtioNet;
+import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.VmException;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Iterator;
 
 /** Makes network interfaces and what they are connected to. */
 final class NetworkDevices {
     private final Board board;
     private final PciSlots slots;
     private final StationAddresses addresses;
-private final Iterator<MacAddress> lasting;
+    private final Iterator<MacAddress> lasting;
 
     NetworkDevices(Board board, PciSlots slots) {
         this.board = board;
         this.slots = slots;
         addresses = new StationAddresses(board.config.devices(DiskConfig.class));
-lasting = board.identity.macs().iterator();
+        lasting = board.identity.macs().iterator();
     }
 
     /**

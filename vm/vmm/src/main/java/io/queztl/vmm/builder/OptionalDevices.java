@@ -1,8 +1,5 @@
 package io.queztl.vmm.builder;
 
-import io.queztl.vmm.config.PciSlot;
-import java.util.HashMap;
-import java.util.Map;
 import io.queztl.devices.legacy.PvPanic;
 import io.queztl.devices.legacy.Watchdog;
 import io.queztl.devices.virtio.balloon.VirtioBalloon;
@@ -17,6 +14,7 @@ import io.queztl.vmm.config.DisplayConfig;
 import io.queztl.vmm.config.GpuConfig;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.PanicConfig;
+import io.queztl.vmm.config.PciSlot;
 import io.queztl.vmm.config.PortConfig;
 import io.queztl.vmm.config.ShareConfig;
 import io.queztl.vmm.config.VfioConfig;
@@ -29,6 +27,8 @@ import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** Adds the devices that a configuration asks for: a line for each kind, in {@link #add}. */
@@ -85,11 +85,11 @@ final class OptionalDevices {
     void add(@Nullable SavedMachine saved) {
         slots.expect(countPciDevices(board.config));
         Map<Class<?>, Integer> seen = new HashMap<>();
-for (DeviceConfig device : board.config.devices()) {
-int index = seen.getOrDefault(device.getClass(), 0);
-seen.put(device.getClass(), index + 1);
-slots.fixNext(board.identity.slot(device.getClass(), index));
-switch (device) {
+        for (DeviceConfig device : board.config.devices()) {
+            int index = seen.getOrDefault(device.getClass(), 0);
+            seen.put(device.getClass(), index + 1);
+            slots.fixNext(board.identity.slot(device.getClass(), index));
+            switch (device) {
                 case DiskConfig disk -> disks.add(disk);
                 case NetConfig net -> networks.add(net);
                 case ConsoleConfig terminal -> consoles.addTerminal(console);
@@ -113,8 +113,8 @@ switch (device) {
         int count = config.devices(PortConfig.class).isEmpty() ? 0 : 1;
         for (DeviceConfig device : config.devices()) {
             count += PciSlot.count(device, config.devices());
-}
-return count;
+        }
+        return count;
     }
 
     Disks disks() {

@@ -1,7 +1,5 @@
 package io.queztl.vmm.builder;
 
-import java.util.HashSet;
-import java.util.Set;
 import io.queztl.devices.StandardDevices;
 import io.queztl.devices.pci.PciHostBridge;
 import io.queztl.devices.vfio.AssignedDevice;
@@ -14,9 +12,11 @@ import io.queztl.vmm.config.PciSlot;
 import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.layout.Layout;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,11 +50,11 @@ final class PciSlots implements StandardDevices.Slots {
     private int shares;
     private @Nullable Occupant lastShare;
 
-/** The slots that the machine's identity gives to certain devices. */
-private final Set<Integer> reserved = new HashSet<>();
+    /** The slots that the machine's identity gives to certain devices. */
+    private final Set<Integer> reserved = new HashSet<>();
 
-/** That of the device that is being added; 0 for any. */
-private int fixed;
+    /** That of the device that is being added; 0 for any. */
+    private int fixed;
 
     private record Occupant(int slot, int number, VirtioPci function, Closer closer) {}
 
@@ -62,15 +62,15 @@ private int fixed;
         this.given = given;
         this.board = board;
         this.bridge = bridge;
-for (List<Integer> ofKind : board.identity.slots().values()) {
-reserved.addAll(ofKind);
-}
-}
+        for (List<Integer> ofKind : board.identity.slots().values()) {
+            reserved.addAll(ofKind);
+        }
+    }
 
-/** Sets the slot of the next device; 0 for the first free one after that of the last. */
-void fixNext(int slot) {
-fixed = slot;
-}
+    /** Sets the slot of the next device; 0 for the first free one after that of the last. */
+    void fixNext(int slot) {
+        fixed = slot;
+    }
 
     /**
      * Puts a device into the next free slot; it is closed with the machine.
@@ -159,28 +159,28 @@ fixed = slot;
     }
 
     private int take() {
-int slot = fixed != 0 ? fixed : unreserved();
-fixed = 0;
-next = slot + 1;
-return slot;
-}
+        int slot = fixed != 0 ? fixed : unreserved();
+        fixed = 0;
+        next = slot + 1;
+        return slot;
+    }
 
-private int unreserved() {
-int count = Layout.PCI_LAST_SLOT - Layout.PCI_FIRST_SLOT + 1;
-for (int i = 0; i < count; i++) {
-int slot = Layout.PCI_FIRST_SLOT + (next - Layout.PCI_FIRST_SLOT + i) % count;
-if (!reserved.contains(slot) && bridge.device(slot, 0) == null) {
-return slot;
-}
-}
-throw full();
-}
+    private int unreserved() {
+        int count = Layout.PCI_LAST_SLOT - Layout.PCI_FIRST_SLOT + 1;
+        for (int i = 0; i < count; i++) {
+            int slot = Layout.PCI_FIRST_SLOT + (next - Layout.PCI_FIRST_SLOT + i) % count;
+            if (!reserved.contains(slot) && bridge.device(slot, 0) == null) {
+                return slot;
+            }
+        }
+        throw full();
+    }
 
-private int take(List<PciSlot> slots, String device) {
+    private int take(List<PciSlot> slots, String device) {
         for (PciSlot each : slots) {
             if (each.device().equals(device) && bridge.device(each.slot(), 0) == null) {
                 fixed = each.slot();
-return take();
+                return take();
             }
         }
         throw new VmException(
@@ -238,7 +238,8 @@ return take();
     }
 
     /** Whether the devices may be elsewhere than slot after slot. */
-boolean areGiven() { return given != null || !reserved.isEmpty();
+    boolean areGiven() {
+        return given != null || !reserved.isEmpty();
     }
 
     int slot(VirtioDevice device) {

@@ -1,16 +1,15 @@
 package io.queztl.vmm.builder;
 
-import java.util.List;
-import java.io.File;
 import io.queztl.devices.net.MacAddress;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.RbdName;
 import io.queztl.vmm.config.DiskConfig;
-import io.queztl.vmm.config.VmConfig;
+import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,11 +25,13 @@ public final class StationAddresses {
     private int count;
 
     /** Creates the addresses of a machine with these disks. */
-public StationAddresses(List<DiskConfig> disks) { disk = disks.stream()
+    public StationAddresses(List<DiskConfig> disks) {
+        disk =
+                disks.stream()
                         .filter(each -> !each.readOnly() && each.format() != ImageFormat.NBD)
                         .findFirst()
                         .filter(each -> !each.snapshot())
-.map(StationAddresses::place)
+                        .map(StationAddresses::place)
                         .orElse(null);
     }
 

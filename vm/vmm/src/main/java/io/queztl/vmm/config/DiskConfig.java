@@ -84,11 +84,12 @@ public record DiskConfig(
     }
 
     /** Returns a copy whose image is elsewhere. */
-public DiskConfig at(String other) {
-return new DiskConfig(other, format, readOnly, serial, writeThrough, overlay, snapshot, cdrom);
-}
+    public DiskConfig at(String other) {
+        return new DiskConfig(
+                other, format, readOnly, serial, writeThrough, overlay, snapshot, cdrom);
+    }
 
-/** Whether this is a CD-ROM drive. */
+    /** Whether this is a CD-ROM drive. */
     public boolean isDisc() {
         return cdrom != null;
     }
@@ -199,9 +200,10 @@ return new DiskConfig(other, format, readOnly, serial, writeThrough, overlay, sn
     }
 
     private static ImageFormat find(String location) {
-if (Images.recorded(location) == null && ForeignFormat.ofName(location) instanceof ForeignFormat foreign) {
-throw invalid(foreign.refusal(location));
-}
+        if (Images.recorded(location) == null
+                && ForeignFormat.ofName(location) instanceof ForeignFormat foreign) {
+            throw invalid(foreign.refusal(location));
+        }
         @Nullable ImageFormat format;
         String why = "";
         try {

@@ -1,7 +1,7 @@
 package io.queztl.vmm.config;
 
-import java.util.List;
 import io.queztl.vmm.layout.Layout;
+import java.util.List;
 
 /**
  * Where a VirtIO device is on the PCI bus. A list of them has the devices of one kind in the order
@@ -21,7 +21,6 @@ public record PciSlot(String device, int slot) {
                             .formatted(Layout.PCI_FIRST_SLOT, Layout.PCI_LAST_SLOT));
         }
     }
-
 
     /**
      * Returns how many slots one of a machine's devices takes at its place in their order. All

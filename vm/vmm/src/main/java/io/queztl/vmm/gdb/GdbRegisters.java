@@ -14,7 +14,8 @@ import java.util.Objects;
 
 /**
  * The registers of a vCPU in the order and sizes of the target description {@code target.xml}:
- * GDB's {@code org.gnu.gdb.i386.core} and {@code org.gnu.gdb.i386.sse} for 64 bits, then the bases of FS and GS and the control registers.
+ * GDB's {@code org.gnu.gdb.i386.core} and {@code org.gnu.gdb.i386.sse} for 64 bits, then the bases
+ * of FS and GS and the control registers.
  */
 final class GdbRegisters {
     private static final int[] GENERAL = {0, 3, 1, 2, 6, 7, 5, 4, 8, 9, 10, 11, 12, 13, 14, 15};
@@ -28,11 +29,11 @@ final class GdbRegisters {
 
     private static final int KERNEL_GS_BASE = 0xc000_0102;
 
-/** The first of the segment bases and control registers. */
-static final int SYSTEM = 57;
+    /** The first of the segment bases and control registers. */
+    static final int SYSTEM = 57;
 
-/** How many registers there are. */
-static final int COUNT = 66;
+    /** How many registers there are. */
+    static final int COUNT = 66;
 
     private GdbRegisters() {}
 
@@ -65,25 +66,29 @@ static final int COUNT = 66;
             b.putInt(x87Control(x, n - X87_CONTROL));
         } else if (n < MXCSR) {
             b.put(x.slice(160 + 16 * (n - XMM), 16));
-        } else if (n == MXCSR) { b.putInt(x.getInt(24)); } else { b.putLong(system(s, n - SYSTEM)); }
+        } else if (n == MXCSR) {
+            b.putInt(x.getInt(24));
+        } else {
+            b.putLong(system(s, n - SYSTEM));
+        }
         return Arrays.copyOf(b.array(), size(n));
     }
 
     private static long system(CpuState s, int n) {
-return switch (n) {
-case 0 -> s.segments().fs().base();
-case 1 -> s.segments().gs().base();
-case 2 -> s.msrs().getOrDefault(KERNEL_GS_BASE, 0L);
-case 3 -> s.control().cr0();
-case 4 -> s.control().cr2();
-case 5 -> s.control().cr3();
-case 6 -> s.control().cr4();
-case 7 -> s.control().cr8();
-default -> s.control().efer();
-};
-}
+        return switch (n) {
+            case 0 -> s.segments().fs().base();
+            case 1 -> s.segments().gs().base();
+            case 2 -> s.msrs().getOrDefault(KERNEL_GS_BASE, 0L);
+            case 3 -> s.control().cr0();
+            case 4 -> s.control().cr2();
+            case 5 -> s.control().cr3();
+            case 6 -> s.control().cr4();
+            case 7 -> s.control().cr8();
+            default -> s.control().efer();
+        };
+    }
 
-private static SegmentState segment(SegmentRegisters s, int n) {
+    private static SegmentState segment(SegmentRegisters s, int n) {
         return switch (n) {
             case 0 -> s.cs();
             case 1 -> s.ss();

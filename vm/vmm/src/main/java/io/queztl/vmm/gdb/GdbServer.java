@@ -330,7 +330,8 @@ public final class GdbServer implements AutoCloseable {
                     int equals = p.indexOf('=');
                     int n = Integer.parseInt(p.substring(1, equals), 16);
                     byte[] value = HexFormat.of().parseHex(p.substring(equals + 1));
-                    writeRegister(n, value); reply(n < GdbRegisters.SYSTEM ? "OK" : "E01");
+                    writeRegister(n, value);
+                    reply(n < GdbRegisters.SYSTEM ? "OK" : "E01");
                 }
                 case 'm' -> readMemory(p.substring(1));
                 case 'M' -> writeMemory(p.substring(1));
@@ -407,23 +408,27 @@ public final class GdbServer implements AutoCloseable {
                 long id = Long.parseLong(p.substring(17), 16);
                 reply(hex(("vCPU " + (id - 1)).getBytes(StandardCharsets.US_ASCII)));
             } else if (p.startsWith("qRcmd,")) {
-monitor(new String(HexFormat.of().parseHex(p.substring(6)), StandardCharsets.UTF_8));
-} else if (p.equals("qAttached")) {
+                monitor(
+                        new String(
+                                HexFormat.of().parseHex(p.substring(6)), StandardCharsets.UTF_8));
+            } else if (p.equals("qAttached")) {
                 reply("1");
             } else {
                 reply("");
             }
         }
 
-        /** Linux's scripts/gdb take a stub that tells its version for one whose threads are CPUs. */
-private void monitor(String command) throws IOException {
-boolean known = command.strip().equals("info version");
-String text = known ? "Queztl\n" : "The only monitor command is 'info version'.\n";
-reply("O" + hex(text.getBytes(StandardCharsets.US_ASCII)));
-reply(known ? "OK" : "E01");
-}
+        /**
+         * Linux's scripts/gdb take a stub that tells its version for one whose threads are CPUs.
+         */
+        private void monitor(String command) throws IOException {
+            boolean known = command.strip().equals("info version");
+            String text = known ? "Queztl\n" : "The only monitor command is 'info version'.\n";
+            reply("O" + hex(text.getBytes(StandardCharsets.US_ASCII)));
+            reply(known ? "OK" : "E01");
+        }
 
-private void resume(String actions) {
+        private void resume(String actions) {
             boolean step = false;
             for (String action : actions.split(";", -1)) {
                 if (action.startsWith("s") || action.startsWith("S")) {

@@ -20,7 +20,10 @@ class StationAddressesTest {
     private List<MacAddress> of(String... disks) {
         List<DeviceConfig> devices = Stream.of(disks).<DeviceConfig>map(DiskConfig::parse).toList();
         StationAddresses addresses =
-                new StationAddresses(VmConfig.of(Path.of("kernel")).withDevices(devices).devices(DiskConfig.class));
+                new StationAddresses(
+                        VmConfig.of(Path.of("kernel"))
+                                .withDevices(devices)
+                                .devices(DiskConfig.class));
         return List.of(addresses.next(), addresses.next());
     }
 
