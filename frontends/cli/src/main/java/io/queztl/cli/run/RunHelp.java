@@ -115,6 +115,7 @@ public final class RunHelp {
                 "Kernels",
                 List.of(
                         "--kernel",
+                        "--kernel-modules",
                         "--initrd",
                         "--append",
                         "--verbose",

@@ -23,10 +23,14 @@ public final class SharedRoot {
                                 || spec.guest() instanceof Guest.Distro)
                         && !spec.devices().isEmpty()
                         && spec.devices().getFirst() instanceof DiskConfig disk
-                        && disk.format() == ImageFormat.RBD
-                        && disk.serial().equals(SERIAL)
+                        && is(disk)
                 ? disk
                 : null;
+    }
+
+    /** Whether a disk is such a root disk. */
+    public static boolean is(DiskConfig disk) {
+        return disk.format() == ImageFormat.RBD && disk.serial().equals(SERIAL);
     }
 
     /** Returns a spec with another root disk; null for a local one. */

@@ -1,8 +1,10 @@
 package io.queztl.guests.identity;
 
 import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.SharedRoot;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.devices.net.MacAddress;
+import io.queztl.store.snapshot.CloneSpec;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.MachineIdentity;
@@ -79,6 +81,8 @@ public record Identity(@Nullable String uuid, @Nullable List<Device> devices, in
 
     private static @Nullable String key(DeviceConfig device) {
         return switch (device) {
+            // Like a local one, a root disk takes the first slot, also after it has moved to Ceph.
+            case DiskConfig disk when SharedRoot.is(disk) -> null;
             case DiskConfig disk -> disk.isDisc() ? "cdrom" : ("disk " + disk.serial()).strip();
             case NetConfig card ->
                     switch (card.link()) {
@@ -227,7 +231,7 @@ public record Identity(@Nullable String uuid, @Nullable List<Device> devices, in
     MachineIdentity ofMachine(VmSpec spec) {
         List<MacAddress> macs = new ArrayList<>();
         Map<Class<? extends DeviceConfig>, List<Integer>> slots = new HashMap<>();
-        if (DisksInUse.hasLocalRoot(spec)) {
+        if (CloneSpec.hasRootDisk(spec.guest())) {
             slots.put(DiskConfig.class, new ArrayList<>(List.of(0)));
         }
         int index = 0;

@@ -143,7 +143,7 @@ class DistroBootTest extends DistroFixture {
 
         Path console = folder.resolve("console");
         Process foreground =
-                own.builder(run())
+                own.builder(run("--on-reboot", "restart")) // as in the background
                         .redirectErrorStream(true)
                         .redirectOutput(console.toFile())
                         .start();
