@@ -81,7 +81,8 @@ final class MigrationPlanTest {
                                 DiskConfig.parse("cd.raw,format=raw,ro")));
 
         assertThat(plan.files())
-                .containsExactly(Map.entry("attached/disk1.raw", folder.resolve("data.raw")));
+                .containsOnlyKeys("attached/disk1.raw", "machine.json")
+                .containsEntry("attached/disk1.raw", folder.resolve("data.raw"));
         assertThat(plan.contents()).containsOnlyKeys("attached/kernel", "attached/disk2.raw");
         VmSpec spec = plan.specAt(TARGET);
         assertThat(((Guest.Kernel) spec.guest()).kernel())
