@@ -12,7 +12,6 @@ import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
 import io.queztl.docker.image.ImageRoutes;
-import io.queztl.docker.image.StoredImages;
 import io.queztl.docker.volume.VolumeRoutes;
 import io.queztl.guests.registry.DockerSettings;
 import io.queztl.linux.UsableMemory;
@@ -198,12 +197,9 @@ public final class SystemRoutes {
         users.forEach(container -> counts.merge(container.get("ImageID"), 1, Integer::sum));
         for (Map<String, @Nullable Object> image : all) {
             image.put("Containers", counts.getOrDefault(image.get("Id"), 0));
-            image.put("SharedSize", 0); // each image has a disk of its own
         }
-        long bytes = 0;
-        for (StoredImages.Stored each : containers.images().list()) {
-            bytes += each.image().bytes();
-        }
+        containers.images().addSharedSizes(all);
+        long bytes = containers.images().bytes(containers.images().list());
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
         members.put("LayersSize", bytes);
         members.put("Images", wants(exchange, "image") ? all : null);

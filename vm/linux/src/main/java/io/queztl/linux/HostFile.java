@@ -275,6 +275,20 @@ public final class HostFile implements AutoCloseable {
     }
 
     /**
+     * Reads into memory that is not native, by way of a copy.
+     *
+     * @return bytes read, which may be fewer than there is room for; 0 at the end of the file
+     * @throws LinuxException when the kernel refuses
+     */
+    public long readCopy(long position, MemorySegment target) {
+        MemorySegment copy = SCRATCH.get().copy();
+        long[] most = {Math.min(target.byteSize(), copy.byteSize())};
+        long bytes = read(position, copy, new long[1], most, 1);
+        MemorySegment.copy(copy, 0, target, 0, bytes);
+        return bytes;
+    }
+
+    /**
      * Writes memory that is not native, by way of a copy.
      *
      * @return bytes written, which may be fewer than there are

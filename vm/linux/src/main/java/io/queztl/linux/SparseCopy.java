@@ -3,7 +3,10 @@ package io.queztl.linux;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 
 /** Reads and copies files that are mostly holes, or zeros. */
@@ -45,6 +48,26 @@ public final class SparseCopy {
                     written[0] += pages.byteSize();
                 });
         return written[0];
+    }
+
+    /**
+     * Gives a file that does not change another name. Across file systems, or without hard links,
+     * that is a {@linkplain #copyFile copy}, which is deleted if it fails.
+     */
+    public static void linkOrCopy(Path file, Path name) throws IOException {
+        try {
+            Files.createLink(name, file);
+            DataMap.copy(file, name);
+        } catch (NoSuchFileException | FileAlreadyExistsException e) {
+            throw e;
+        } catch (UnsupportedOperationException | FileSystemException e) {
+            try {
+                copyFile(file, name);
+            } catch (IOException failure) {
+                Files.deleteIfExists(name);
+                throw failure;
+            }
+        }
     }
 
     /** Copies a file that does not change to a new one, with its holes and modification time. */

@@ -31,13 +31,18 @@ import org.jspecify.annotations.Nullable;
 public final class Views {
     private static final Pattern PORT = Pattern.compile("(.*):([0-9]+)->([0-9]+)/(tcp|udp)");
 
+    private final StoredImages images;
     private final Networks networks;
     private final Volumes volumes;
 
     /** By network. Finding them queries each VM, so a list does it once. */
     private final Map<String, List<NetworkService.Member>> connected = new HashMap<>();
 
+    /** By the name and the id that containers were created with. */
+    private final Map<List<String>, String> imageNames = new HashMap<>();
+
     Views(Containers containers) {
+        images = containers.images();
         networks = containers.networks();
         volumes = containers.volumes();
     }
@@ -126,8 +131,13 @@ public final class Views {
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
         members.put("Id", container.id());
         members.put("Names", List.of("/" + container.vm().title()));
-        members.put("Image", container.image());
-        members.put("ImageID", StoredImages.idOf(container.vm().folder()));
+        String image = StoredImages.idOf(container.vm().folder());
+        members.put(
+                "Image",
+                imageNames.computeIfAbsent(
+                        List.of(container.image(), image),
+                        _ -> images.shownName(container.image(), image)));
+        members.put("ImageID", image);
         members.put("Command", String.join(" ", container.arguments()));
         members.put("Created", container.vm().metadata().created().getEpochSecond());
         List<Map<String, Object>> ports = new ArrayList<>();

@@ -35,16 +35,12 @@ final class ArchiveWriter {
     private record Image(ImageBlobs blobs, Set<String> tags) {}
 
     /**
-     * Adds an image, and checks its blobs.
+     * Adds an image.
      *
      * @param name with a tag; null for none
      */
     void add(ImageBlobs image, @Nullable ImageReference name) throws IOException {
-        for (Blob blob : image.all()) {
-            if (blobs.putIfAbsent(blob.digest(), blob) == null) {
-                blob.verify();
-            }
-        }
+        image.all().forEach(blob -> blobs.putIfAbsent(blob.digest(), blob));
         Image entry =
                 images.computeIfAbsent(
                         image.manifest().digest(), _ -> new Image(image, new LinkedHashSet<>()));
@@ -104,7 +100,7 @@ final class ArchiveWriter {
         Map<String, Object> line = new LinkedHashMap<>();
         line.put("Config", path(image.blobs.config()));
         line.put("RepoTags", List.copyOf(image.tags));
-        line.put("Layers", image.blobs.layers().stream().map(layer -> path(layer.blob())).toList());
+        line.put("Layers", image.blobs.layers().stream().map(ArchiveWriter::path).toList());
         return line;
     }
 

@@ -9,8 +9,8 @@ import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.JsonLines;
 import io.queztl.docker.http.Routes;
-import io.queztl.guests.oci.ImagePacker;
 import io.queztl.guests.oci.ImageStore;
+import io.queztl.guests.oci.ImageWork;
 import io.queztl.guests.registry.WebFile;
 import io.queztl.linux.Reasons;
 import io.queztl.vmm.boot.AnyCompression;
@@ -50,7 +50,7 @@ public final class ImageArchives {
     // ---- out
 
     private void save(HttpExchange exchange, String... names) throws DockerException, IOException {
-        try (ImagePacker packer = images.store().packer()) {
+        try (ImageWork work = images.store().work()) {
             ArchiveWriter archive = new ArchiveWriter();
             for (String word : withAllTags(names)) {
                 StoredImages.Stored image = images.get(word);
@@ -58,8 +58,7 @@ public final class ImageArchives {
                 boolean named = !image.id().startsWith("sha256:" + digits) && word.indexOf('@') < 0;
                 try {
                     archive.add(
-                            packer.export(image.image()),
-                            named ? ImageReference.parse(word) : null);
+                            work.export(image.image()), named ? ImageReference.parse(word) : null);
                 } catch (IOException e) {
                     throw new DockerException(
                             DockerException.FAILED,

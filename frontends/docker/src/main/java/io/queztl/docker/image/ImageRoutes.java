@@ -12,7 +12,6 @@ import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.JsonLines;
 import io.queztl.docker.http.NameFilters;
 import io.queztl.docker.http.Routes;
-import io.queztl.guests.oci.ImageBlobs;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.oci.Layer;
 import io.queztl.guests.registry.RegistryLogin;
@@ -80,7 +79,7 @@ public final class ImageRoutes {
                 Comparator.comparing(each -> created(each.document()), Comparator.reverseOrder()));
         List<Map<String, @Nullable Object>> lines = lines(requested);
         if (exchange.flag("shared-size")) {
-            lines.forEach(line -> line.put("SharedSize", 0)); // each image has a disk of its own
+            images.addSharedSizes(lines);
         }
         exchange.json(200, lines);
     }
@@ -162,8 +161,9 @@ public final class ImageRoutes {
                 Defaults.CONFIG.complete(document.object("container_config").members()));
         members.put("Variant", document.text("variant"));
         members.put("OsVersion", document.text("os.version"));
-        members.put("Architecture", "amd64");
-        members.put("Os", "linux");
+        String[] platform = image.image().platform().split("/", -1);
+        members.put("Architecture", platform[Math.min(1, platform.length - 1)]);
+        members.put("Os", platform[0]);
         members.put("Size", image.image().bytes());
         members.put("VirtualSize", image.image().bytes());
         Map<String, @Nullable Object> driver = new LinkedHashMap<>();
@@ -185,8 +185,8 @@ public final class ImageRoutes {
 
     private void history(HttpExchange exchange) throws DockerException, IOException {
         StoredImages.Stored image = images.get(exchange.name("name"));
-        ImageBlobs blobs = images.store().blobs(image.image());
-        Deque<Layer> layers = new ArrayDeque<>(blobs == null ? List.of() : blobs.layers());
+        List<Layer> stored = images.store().layers(image.image());
+        Deque<Layer> layers = new ArrayDeque<>(stored == null ? List.of() : stored);
         List<Map<String, Object>> lines = new ArrayList<>();
         for (JsonObject each : image.document().objects("history").reversed()) {
             Layer layer = each.isSet("empty_layer") ? null : layers.pollLast();
@@ -198,7 +198,7 @@ public final class ImageRoutes {
         if (!lines.isEmpty()) {
             lines.getFirst().put("Id", image.id());
             lines.getFirst().put("Tags", tags(image));
-            if (blobs == null) {
+            if (stored == null) {
                 lines.getFirst().put("Size", image.image().bytes()); // only its disk has a size
             }
         }
@@ -333,24 +333,21 @@ public final class ImageRoutes {
         }
     }
 
-    /** Deletes unused dangling images, and the build cache. */
+    /** Deletes unused dangling images. */
     private void prune(HttpExchange exchange) throws DockerException, IOException {
         Filters filters = Filters.of(exchange, "dangling", "label", "label!", "until");
         Instant until = filters.until();
         boolean all = filters.values("dangling").stream().anyMatch(word -> word.matches("false|0"));
         List<Map<String, String>> done = new ArrayList<>();
-        long bytes =
-                filters.values("label").isEmpty() && until.equals(Instant.MAX)
-                        ? images.steps().clear()
-                        : 0;
+        long before = images.bytes(images.list());
         for (StoredImages.Stored each : images.unused(use)) {
             if ((all || each.isNameless())
                     && created(each.document()).isBefore(until)
                     && filters.labels(each.config().strings("Labels"))) {
                 done.addAll(delete(each));
-                bytes += each.image().bytes();
             }
         }
+        long bytes = Math.max(0, before - images.bytes(images.list()));
         exchange.json(200, Map.of("ImagesDeleted", done, "SpaceReclaimed", bytes));
     }
 }

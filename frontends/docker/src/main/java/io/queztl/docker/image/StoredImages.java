@@ -11,12 +11,14 @@ import io.queztl.docker.event.RequestEvents;
 import io.queztl.docker.http.DockerException;
 import io.queztl.guests.oci.ImageMetadata;
 import io.queztl.guests.oci.ImageStore;
+import io.queztl.guests.oci.Layer;
 import io.queztl.guests.oci.StepStore;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -72,7 +74,7 @@ public final class StoredImages {
             return entries.stream().map(each -> familiar(each.reference())).toList();
         }
 
-        /** Whether it is dangling: it was built or loaded without a name. */
+        /** Whether it is dangling: it was made without a name, or its tag has moved. */
         boolean isNameless() {
             return names().stream().allMatch(name -> name.matches(UNNAMED));
         }
@@ -202,7 +204,7 @@ public final class StoredImages {
 
     private static @Nullable Stored stored(ImageStore.Image image) {
         try {
-            byte[] bytes = Files.readAllBytes(image.disk().resolveSibling("config.json"));
+            byte[] bytes = image.document();
             return new Stored(
                     id(bytes),
                     List.of(image),
@@ -292,6 +294,65 @@ public final class StoredImages {
             return ImageReference.parse(word).toString();
         } catch (CommandException e) {
             return null;
+        }
+    }
+
+    /**
+     * Returns what a list of containers shows as the image of one: the word that it was created
+     * with, or the id once that word means another image, or no longer this one.
+     */
+    public String shownName(String word, String id) {
+        String name = reference(word);
+        ImageStore.Image named = name == null ? null : store().find(ImageReference.parse(name));
+        Stored now = named == null ? null : stored(named);
+        if (id.isEmpty() || now != null && now.id().equals(id)) {
+            return word;
+        }
+        List<Stored> all = whole();
+        boolean stored = all.stream().anyMatch(each -> each.id().equals(id));
+        try {
+            now = find(word, all);
+        } catch (DockerException e) {
+            return id; // a prefix that has become ambiguous
+        }
+        // A container that has migrated here has never had its image in this store.
+        return (now == null ? stored : !now.id().equals(id)) ? id : word;
+    }
+
+    /** The sizes of an image's layers by their diff ids; an image without layers counts as one. */
+    private Map<String, Long> sizes(Stored image) {
+        Map<String, Long> sizes = new HashMap<>();
+        if (store().layers(image.image()) instanceof List<Layer> layers) {
+            layers.forEach(layer -> sizes.put(layer.diffId(), layer.bytes()));
+        } else {
+            sizes.put(image.id(), image.image().bytes());
+        }
+        return sizes;
+    }
+
+    /** The size of the files of some images, in which each layer counts once. */
+    public long bytes(List<Stored> images) {
+        Map<String, Long> all = new HashMap<>();
+        images.forEach(image -> all.putAll(sizes(image)));
+        return all.values().stream().mapToLong(Long::longValue).sum();
+    }
+
+    /** Adds to the entries of a list the size of the layers that other images have, too. */
+    public void addSharedSizes(List<Map<String, @Nullable Object>> lines) {
+        Map<String, Map<String, Long>> byId = new HashMap<>();
+        Map<String, Integer> users = new HashMap<>();
+        for (Stored image : whole()) {
+            Map<String, Long> sizes = sizes(image);
+            byId.put(image.id(), sizes);
+            sizes.keySet().forEach(layer -> users.merge(layer, 1, Integer::sum));
+        }
+        for (Map<String, @Nullable Object> line : lines) {
+            line.put(
+                    "SharedSize",
+                    byId.getOrDefault(String.valueOf(line.get("Id")), Map.of()).entrySet().stream()
+                            .filter(layer -> users.getOrDefault(layer.getKey(), 0) > 1)
+                            .mapToLong(Map.Entry::getValue)
+                            .sum());
         }
     }
 

@@ -4,6 +4,7 @@ import io.queztl.base.json.JsonObject;
 import io.queztl.images.tree.FileTree;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -35,6 +36,9 @@ public record ImageConfig(
         List<String> layers,
         HealthCheckSpec health,
         String stopSignal) {
+    /** The platform of the images that can run. */
+    public static final String PLATFORM = "linux/amd64";
+
     private static final String PATH =
             "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
@@ -72,21 +76,35 @@ public record ImageConfig(
         layers = List.copyOf(layers);
     }
 
+    /** Returns the platform of a configuration, such as {@code linux/arm/v7}. */
+    public static String platformOf(byte[] document) throws IOException {
+        JsonObject all = JsonObject.parseDocument(document);
+        // Tools that leave these out mean their own machine.
+        String system = all.text("os").isEmpty() ? "linux" : all.text("os");
+        String machine = all.text("architecture").isEmpty() ? "amd64" : all.text("architecture");
+        String variant = all.text("variant");
+        return FileTree.shown(system + "/" + machine + (variant.isEmpty() ? "" : "/" + variant));
+    }
+
+    /** Fails unless two platforms have the same system and architecture. */
+    public static void requirePlatform(String actual, String needed) throws IOException {
+        String[] has = actual.split("/", -1);
+        String[] needs = needed.split("/", -1);
+        if (has.length < 2 || !Arrays.equals(has, 0, 2, needs, 0, 2)) {
+            throw new IOException(
+                    "it is for %s on %s, not for %s on %s"
+                            .formatted(
+                                    has[0], has[Math.min(1, has.length - 1)], needs[0], needs[1]));
+        }
+    }
+
     /**
-     * Parses an image's configuration.
+     * Parses an image's configuration, for any platform.
      *
-     * @throws IOException if it is invalid, or for another platform
+     * @throws IOException if it is invalid
      */
     public static ImageConfig parse(byte[] document) throws IOException {
         JsonObject all = JsonObject.parseDocument(document);
-        String system = all.text("os");
-        String machine = all.text("architecture");
-        // Tools that leave both out mean their own machine.
-        if (!system.matches("linux|") || !machine.matches("amd64|")) {
-            throw new IOException(
-                    "it is for %s on %s, not for linux on amd64"
-                            .formatted(FileTree.shown(system), FileTree.shown(machine)));
-        }
         JsonObject config = all.object("config");
         Map<String, String> environment = new LinkedHashMap<>();
         environment.put("PATH", PATH);

@@ -15,9 +15,11 @@ import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
+import io.queztl.images.disk.LayeredImage;
 import io.queztl.images.disk.UnlockedImage;
 import io.queztl.images.tar.TarWriter;
 import io.queztl.images.tree.FileNode;
+import io.queztl.store.backup.DamagedBackupException;
 import io.queztl.store.backup.Manifest;
 import io.queztl.store.backup.Repository;
 import io.queztl.store.backup.StoredDisk;
@@ -35,7 +37,6 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
@@ -233,7 +234,10 @@ final class FileRestore implements AutoCloseable {
                                 Stream.concat(vm.volumes().stream(), disks(vm).stream()).toList()));
     }
 
-    /** A raw file is read in the backup. One of qcow2, as from a snapshot, is restored first. */
+    /**
+     * Raw and layered disks are read in the backup. One of qcow2, as from a snapshot, is restored
+     * first.
+     */
     private @Nullable DiskImage backing(Manifest.Vm vm, Checkpoint.Target target)
             throws IOException {
         if (!(target.backing() instanceof UnlockedImage.Backing backing)) {
@@ -241,13 +245,22 @@ final class FileRestore implements AutoCloseable {
         }
         VmRestore.requireValid(CheckpointPlan.isValid(target, vm.contents().keySet()));
         String name = Path.of(target.name()).resolveSibling(backing.name()).toString();
-        Manifest.Fixed file = Objects.requireNonNull(vm.contents().get(name));
         if (backing.format() == ImageFormat.RAW) {
-            return new StoredDisk(new StreamReader(repository, file.data(), file.size()), null);
+            return content(vm, name);
+        }
+        if (backing.format() == ImageFormat.LAYERS) {
+            return LayeredImage.open(name, ending -> content(vm, name + ending));
         }
         work = VmStore.of(home).workFolder();
         VmRestore.write(repository, vm.contents(), work);
         return Images.open(work.resolve(name), backing.format(), new ImageOptions(true, true));
+    }
+
+    private DiskImage content(Manifest.Vm vm, String name) throws IOException {
+        if (!(vm.contents().get(name) instanceof Manifest.Fixed file)) {
+            throw new DamagedBackupException("it lacks a file of a disk");
+        }
+        return new StoredDisk(new StreamReader(repository, file.data(), file.size()), null);
     }
 
     @Override

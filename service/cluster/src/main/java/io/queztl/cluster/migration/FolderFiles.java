@@ -1,6 +1,7 @@
 package io.queztl.cluster.migration;
 
 import io.queztl.cluster.content.FileNames;
+import io.queztl.images.disk.LayeredImage;
 import io.queztl.store.vm.MigrationFiles;
 import java.util.Set;
 
@@ -30,6 +31,7 @@ final class FolderFiles {
     /** Returns whether a file never changes, and is large enough to be sent by its content. */
     static boolean isContent(String path) {
         return path.equals("base")
+                || path.startsWith("base" + LayeredImage.SUFFIX)
                 || (path.startsWith("restored/snapshot/") || path.startsWith("checkpoints/"))
                         && !path.endsWith(".json");
     }

@@ -9,12 +9,10 @@ import io.queztl.cluster.state.Setting;
 import io.queztl.cluster.state.VolumeChange;
 import io.queztl.cluster.state.Volumes;
 import io.queztl.guests.oci.DiskCopy;
+import io.queztl.guests.oci.RootDisk;
 import io.queztl.images.disk.Ceph;
 import io.queztl.images.disk.CephException;
 import io.queztl.images.disk.DiskImage;
-import io.queztl.images.disk.ImageFormat;
-import io.queztl.images.disk.ImageOptions;
-import io.queztl.images.disk.Images;
 import io.queztl.images.disk.RbdName;
 import io.queztl.linux.Reasons;
 import io.queztl.store.vm.VmStore;
@@ -55,9 +53,9 @@ public final class CephImages {
             return name;
         }
 
-        /** Creates the image with the content of a raw image file. */
+        /** Creates the image with the content of the disk of an image or a distribution. */
         void fill(Path file, IntConsumer percent) throws IOException {
-            try (DiskImage source = Images.open(file, ImageFormat.RAW, ImageOptions.READ_ONLY)) {
+            try (DiskImage source = RootDisk.open(file)) {
                 CephImages.this.fill(name, source, percent);
             }
         }

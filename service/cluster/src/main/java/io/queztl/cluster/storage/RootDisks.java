@@ -208,7 +208,7 @@ public final class RootDisks {
                                 RootDisk.existing(vm.folder()).location(),
                                 ImageFormat.QCOW2,
                                 new ImageOptions(true, true))
-                        : Images.open(unused.disk(), ImageFormat.RAW, ImageOptions.READ_ONLY)) {
+                        : RootDisk.open(unused.disk())) {
             images.fill(root, disk, _ -> {});
         }
         Map<String, String> metadata =
@@ -224,7 +224,7 @@ public final class RootDisks {
         if (spec.guest() instanceof Guest.Image guest && guest.persist() == null) {
             ImageStore store = new ImageStore(cache, cluster.home(), steps);
             ImageStore.Image image = store.obtain(guest);
-            return new Source(guest.image(), store.rawDisk(image), ImageMetadata.of(image));
+            return new Source(guest.image(), store.plainDisk(image), ImageMetadata.of(image));
         }
         if (spec.guest() instanceof Guest.Debian guest && guest.persist() == null) {
             DebianImage debian = DebianImage.obtain(cache, steps);

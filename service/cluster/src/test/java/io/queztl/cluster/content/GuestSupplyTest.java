@@ -17,9 +17,9 @@ import io.queztl.cluster.member.VmShares;
 import io.queztl.cluster.peer.Peers;
 import io.queztl.cluster.state.MemoryStore;
 import io.queztl.guests.kernel.KernelStore;
-import io.queztl.guests.oci.Blob;
 import io.queztl.guests.oci.ImageBlobs;
 import io.queztl.guests.oci.ImageStore;
+import io.queztl.guests.oci.ImageWork;
 import io.queztl.guests.stock.StockGuest;
 import io.queztl.node.LocalNode;
 import io.queztl.store.transfer.Content;
@@ -174,10 +174,10 @@ final class GuestSupplyTest {
                 .isEqualTo(ContentStore.of(first).identify(mine.disk()).digest());
         assertThat(images(second).stored(ImageReference.parse("app:1")).digest())
                 .isEqualTo(theirs.digest());
-        ImageBlobs arrived = Objects.requireNonNull(images(second).blobs(mine));
-        assertThat(arrived.all()).hasSize(3);
-        for (Blob blob : arrived.all()) {
-            blob.verify();
+        try (ImageWork work = images(second).work()) {
+            ImageBlobs arrived = work.export(images(second).stored(ImageReference.parse(name)));
+            assertThat(arrived.all()).hasSize(3);
+            assertThat(arrived.manifest().digest()).isEqualTo(mine.digest());
         }
     }
 

@@ -34,20 +34,6 @@ public record Blob(String digest, long size, Path file) {
         }
     }
 
-    /** Fails unless the file matches the digest. */
-    public void verify() throws IOException {
-        if (!isIntact()) {
-            throw new IOException(
-                    "its blob %s is damaged; remove the image, then pull, build or load it again"
-                            .formatted(Digest.shown(digest)));
-        }
-    }
-
-    /** Returns the same blob in another file. */
-    Blob at(Path other) {
-        return new Blob(digest, size, other);
-    }
-
     /** Parses a manifest or a configuration. */
     JsonObject document() throws IOException {
         return JsonObject.parseDocument(Files.readAllBytes(file));
@@ -55,6 +41,10 @@ public record Blob(String digest, long size, Path file) {
 
     /** Returns how a manifest or an index refers to it (OCI image specification, "Descriptor"). */
     public Map<String, Object> descriptor(String mediaType) {
+        return descriptor(mediaType, size, digest);
+    }
+
+    static Map<String, Object> descriptor(String mediaType, long size, String digest) {
         Map<String, Object> descriptor = new LinkedHashMap<>();
         descriptor.put("mediaType", mediaType);
         descriptor.put("size", size);

@@ -5,11 +5,16 @@ import io.queztl.base.files.WorkFolder;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.Images;
+import io.queztl.images.ext4.Ext4Writer;
 import io.queztl.images.tree.FileTree;
 import io.queztl.images.tree.Spool;
+import io.queztl.images.tree.TarReader;
+import io.queztl.linux.SparseCopy;
 import io.queztl.vmm.config.DiskConfig;
+import java.io.BufferedInputStream;
 import java.io.Closeable;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -98,30 +103,15 @@ public final class BuildDisks implements Closeable {
 
     /** Hard-links an immutable file, or copies it if linking is impossible. */
     static void link(Path file, Path name) throws IOException {
-        if (file.toString().endsWith(".raw")) {
-            RootDisk.link(file, name);
-            return;
-        }
-        try {
-            Path _ = Files.createLink(name, file);
-        } catch (NoSuchFileException e) {
-            throw e;
-        } catch (UnsupportedOperationException | IOException e) {
-            Path _ = Files.copy(file, name);
-        }
+        SparseCopy.linkOrCopy(file, name);
     }
 
     /** Returns an image's disk, which stays valid even if the image is deleted. */
     public Disk of(ImageStore.Image image) throws IOException {
         String name = newName(".raw");
-        if (DerivedDisk.is(image.disk())) {
-            String overlay = newName(".qcow2");
-            try (DiskImage source = DerivedDisk.open(image.diskConfig())) {
-                DerivedDisk.write(source, folder.resolve(overlay), folder.resolve(name));
-            }
-            return new Disk(List.of(overlay, name));
+        try (DiskImage source = RootDisk.open(image.disk())) {
+            DiskCopy.toRaw(source, folder.resolve(name));
         }
-        link(image.disk(), folder.resolve(name));
         return new Disk(List.of(name));
     }
 
@@ -149,9 +139,15 @@ public final class BuildDisks implements Closeable {
         try (Spool spool = newSpool()) {
             FileTree tree = new FileTree(spool);
             for (Path each : archives) {
-                LayerFile.apply(each, "", tree);
+                tree.nextLayer();
+                try (InputStream in = new BufferedInputStream(Files.newInputStream(each))) {
+                    TarReader.read(in, tree);
+                }
             }
-            ImageMaker.writeDisk(tree, List.of(), folder.resolve(name));
+            ImageDisk.addFolders(tree, List.of());
+            long bytes = Math.max(8L << 30, Ext4Writer.stackedBytes(tree, spool.length()));
+            Ext4Writer.write(tree, folder.resolve(name), bytes, UUID.randomUUID(), "root", 1)
+                    .store(folder.resolve(name));
         }
         return new Disk(List.of(name));
     }

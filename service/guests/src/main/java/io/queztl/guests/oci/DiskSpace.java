@@ -1,7 +1,10 @@
 package io.queztl.guests.oci;
 
 import io.queztl.linux.ForeignErrors;
+import java.io.FilterOutputStream;
 import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
@@ -13,6 +16,27 @@ public final class DiskSpace {
     private static final long FULL_BELOW_BYTES = 1 << 20;
 
     private DiskSpace() {}
+
+    /** Only the reserved space is left. */
+    static final class FullException extends IOException {
+        private static final long serialVersionUID = 1L;
+
+        private FullException(String message) {
+            super(message);
+        }
+    }
+
+    /** Creates a file whose writes fail when only the reserved space is left. */
+    static OutputStream guarded(Path file) throws IOException {
+        Path folder = file.resolveSibling(".").normalize();
+        return new FilterOutputStream(Files.newOutputStream(file)) {
+            @Override
+            public void write(byte[] bytes, int start, int length) throws IOException {
+                require(folder, length);
+                out.write(bytes, start, length);
+            }
+        };
+    }
 
     /** Avoids FileStore: in a chroot, the JVM cannot tell which file system a folder is on. */
     private static long free(Path folder) {
@@ -27,7 +51,7 @@ public final class DiskSpace {
     /** Fails unless the folder has enough free space. */
     static void require(Path folder, long bytes) throws IOException {
         if (bytes > in(folder)) {
-            throw new IOException(full(folder, bytes + RESERVED_BYTES));
+            throw new FullException(full(folder, bytes + RESERVED_BYTES));
         }
     }
 
@@ -53,7 +77,7 @@ public final class DiskSpace {
      */
     public static boolean isBlamed(@Nullable Throwable failure, Path folder) {
         for (Throwable each = failure; each != null; each = each.getCause()) {
-            if (ForeignErrors.isFull(each)) {
+            if (each instanceof FullException || ForeignErrors.isFull(each)) {
                 return true;
             }
         }

@@ -15,9 +15,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,10 +27,15 @@ import org.jspecify.annotations.Nullable;
  * precedence. Each change writes the new state before it removes the old one, so a crash leaves an
  * image in one place or in both.
  *
+ * <p>Every image has a name. One that was made without, or has lost its last name to another image,
+ * has the {@linkplain #unnamed placeholder} until it gets one or is removed.
+ *
  * <p>Lock order: the cache's lock ({@link #locked}), then that of the data folder.
  */
 final class ImageCatalog {
     private static final String IMAGES = "images";
+
+    private static final String UNNAMED = "docker.io/library/built@";
 
     private final CacheFolder cache;
     private final ImageFolder pulled;
@@ -73,6 +80,11 @@ final class ImageCatalog {
                 .allow(AccessRules.READ, pulled.root(), "names");
     }
 
+    /** Returns the name of an image that has no other. */
+    static String unnamed(String digest) {
+        return UNNAMED + digest;
+    }
+
     /** The entry of a name, or null. */
     @Nullable Entry find(String reference) {
         Entry entry = lookUp(reference);
@@ -89,6 +101,14 @@ final class ImageCatalog {
             Name name = folder.name(reference);
             if (name != null) {
                 return new Entry(folder, name);
+            }
+        }
+        // A VM may still know an image by the placeholder that it had.
+        String digest = reference.startsWith(UNNAMED) ? reference.substring(UNNAMED.length()) : "";
+        for (ImageFolder folder :
+                Digest.isOne(digest) ? List.of(own, pulled) : List.<ImageFolder>of()) {
+            if (Files.isDirectory(folder.home(digest))) {
+                return new Entry(folder, new Name(reference, digest, true));
             }
         }
         return null;
@@ -113,24 +133,38 @@ final class ImageCatalog {
         return List.copyOf(all.values());
     }
 
-    /** Returns the blobs of an image; null if neither folder has all of them. */
-    @Nullable ImageBlobs blobs(String digest) {
-        ImageBlobs blobs = own.blobs(digest);
-        return blobs != null ? blobs : pulled.blobs(digest);
+    /** Returns the layers of an image; null if neither folder has all of them. */
+    @Nullable LayerList layers(String digest) {
+        LayerList layers = own.layers(digest);
+        return layers != null ? layers : pulled.layers(digest);
     }
 
-    /** Returns the blobs of all images that have them. */
-    List<ImageBlobs> blobs() throws IOException {
-        List<ImageBlobs> all = new ArrayList<>();
-        for (ImageFolder folder : List.of(pulled, own)) {
-            for (String digest :
-                    folder.names().stream().map(Name::digest).distinct().sorted().toList()) {
-                if (folder.blobs(digest) instanceof ImageBlobs blobs) {
-                    all.add(blobs);
-                }
-            }
-        }
+    /** Whether an image is stored with its layers, and is not damaged. */
+    boolean isWhole(String digest) {
+        return Stream.of(own, pulled)
+                .anyMatch(each -> each.has(digest) && each.layers(digest) != null);
+    }
+
+    /** Returns the folders that may have the files of layers, those in the cache first. */
+    List<Path> places() throws IOException {
+        List<Path> all = new ArrayList<>(pulled.homes());
+        all.add(pulled.root().resolve("steps"));
+        all.addAll(own.homes());
         return all;
+    }
+
+    /** Returns the lists of all images that have one. Their files are not checked. */
+    List<LayerList> layerLists() throws IOException {
+        return places().stream().map(LayerList::read).filter(Objects::nonNull).toList();
+    }
+
+    /** Returns how the stored images describe a layer. */
+    List<Layer> knownLayers(String diffId) throws IOException {
+        return layerLists().stream()
+                .flatMap(each -> each.layers().stream())
+                .filter(layer -> layer.diffId().equals(diffId))
+                .distinct()
+                .toList();
     }
 
     // ---- changing: only inside of locked
@@ -152,11 +186,17 @@ final class ImageCatalog {
 
     /** Names a pulled image, and creates it unless it is already stored. */
     ImageStore.Image addPulled(
-            String reference, String digest, boolean withBlobs, ImageFolder.Making making)
+            String reference, String digest, boolean withLayers, ImageFolder.Making making)
             throws IOException {
         copy(own, pulled, digest);
-        pulled.place(digest, withBlobs, making);
-        pulled.setName(reference, digest);
+        pulled.place(digest, withLayers, making);
+        if (own.name(reference) != null) {
+            try (LockFile _ = lockOwn()) {
+                keepFormer(own, reference, digest);
+            }
+        }
+        keepFormer(pulled, reference, digest);
+        setName(pulled, reference, digest);
         removeOwn(reference);
         sweepCache();
         return pulled.image(new Name(reference, digest, true));
@@ -167,17 +207,53 @@ final class ImageCatalog {
      * stored.
      */
     ImageStore.Image addOwn(
-            String reference, String digest, boolean withBlobs, ImageFolder.Making making)
+            String reference, String digest, boolean withLayers, ImageFolder.Making making)
             throws IOException {
         try (LockFile _ = lockOwn()) {
             copy(pulled, own, digest);
-            own.place(digest, withBlobs, making);
-            own.setName(reference, digest);
+            own.place(digest, withLayers, making);
+            keepFormer(own, reference, digest);
+            keepFormer(pulled, reference, digest);
+            setName(own, reference, digest);
             own.sweep();
         }
         pulled.removeName(reference);
+        pulled.removeName(unnamed(digest));
         sweepCache();
         return own.image(new Name(reference, digest, true));
+    }
+
+    /** Gives the placeholder to an image that is about to lose its last name to another. */
+    private void keepFormer(ImageFolder folder, String reference, String digest)
+            throws IOException {
+        Name former = folder.name(reference);
+        if (former == null
+                || former.isDamaged()
+                || former.digest().equals(digest)
+                || !folder.has(former.digest())) {
+            return;
+        }
+        for (ImageFolder each : List.of(own, pulled)) {
+            for (Name other : each.names()) {
+                if (other.digest().equals(former.digest())
+                        && !other.reference().equals(reference)
+                        && each.has(other.digest())) {
+                    return;
+                }
+            }
+        }
+        folder.setName(unnamed(former.digest()), former.digest());
+    }
+
+    private static void setName(ImageFolder folder, String reference, String digest)
+            throws IOException {
+        String placeholder = unnamed(digest);
+        if (!reference.equals(placeholder)) {
+            folder.setName(reference, digest);
+            folder.removeName(placeholder);
+        } else if (folder.names().stream().noneMatch(each -> each.digest().equals(digest))) {
+            folder.setName(placeholder, digest);
+        }
     }
 
     /** Removes a name, and its image if no other name has it; false if there is none. */
@@ -211,7 +287,7 @@ final class ImageCatalog {
         if (from.has(digest)) {
             to.place(
                     digest,
-                    from.blobs(digest) != null,
+                    from.layers(digest) != null,
                     work -> ImageFiles.copy(from.home(digest), work));
         }
     }
@@ -261,7 +337,7 @@ final class ImageCatalog {
             pulled.setName(name.reference(), digest); // damaged: there is nothing to move
             return;
         }
-        Path disk = pulled.home(digest).resolve(ImageFiles.DISK);
+        Path disk = pulled.home(digest).resolve(ImageFiles.RAW_DISK);
         try (LockFile _ = lockOwn()) {
             own.place(
                     digest,
@@ -274,7 +350,7 @@ final class ImageCatalog {
                     });
             own.setName(name.reference(), digest);
         }
-        if (!isMadeHere(digest) && isSame(disk, own.home(digest).resolve(ImageFiles.DISK))) {
+        if (!isMadeHere(digest) && isSame(disk, own.home(digest).resolve(ImageFiles.RAW_DISK))) {
             pulled.setName(name.reference(), digest);
         } else {
             pulled.removeName(name.reference());

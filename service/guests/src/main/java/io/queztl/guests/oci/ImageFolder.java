@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -58,6 +59,16 @@ final class ImageFolder {
         return root.resolve(digest.replace(':', '-'));
     }
 
+    /** Returns the digest of the image in a folder. */
+    static String digestOf(Path home) {
+        return String.valueOf(home.getFileName()).replace('-', ':');
+    }
+
+    /** Returns the folders of all images, also of damaged ones. */
+    List<Path> homes() throws IOException {
+        return entries(root).stream().filter(each -> Digest.isOne(digestOf(each))).toList();
+    }
+
     private Path file(String reference) {
         String sum =
                 reference.startsWith(UNREADABLE)
@@ -102,7 +113,8 @@ final class ImageFolder {
         return all;
     }
 
-    private static List<Path> entries(Path folder) throws IOException {
+    /** Lists a folder; one that does not exist is empty. */
+    static List<Path> entries(Path folder) throws IOException {
         try (var files = Files.list(folder)) {
             return files.toList();
         } catch (IOException e) {
@@ -135,20 +147,21 @@ final class ImageFolder {
         }
     }
 
-    /** Returns the blobs of an image; null unless all of them are here. */
-    @Nullable ImageBlobs blobs(String digest) {
-        return ImageBlobs.read(home(digest), digest);
+    /** Returns the layers of an image; null unless all of them are here. */
+    @Nullable LayerList layers(String digest) {
+        LayerList list = LayerList.read(home(digest));
+        return list != null && list.isComplete(digest) ? list : null;
     }
 
     /**
      * Creates an image unless it exists; replaces a damaged one.
      *
-     * @param withBlobs whether {@code making} writes blobs; an image that lacks them then gets
+     * @param withLayers whether {@code making} writes layers; an image that lacks them then gets
      *     them, and keeps its disk
      */
-    void place(String digest, boolean withBlobs, Making making) throws IOException {
+    void place(String digest, boolean withLayers, Making making) throws IOException {
         boolean exists = has(digest);
-        if (exists && (!withBlobs || blobs(digest) != null)) {
+        if (exists && (!withLayers || layers(digest) != null)) {
             return;
         }
         Path work = Files.createTempDirectory(DurableFiles.createFolders(root), NEW);
@@ -157,12 +170,26 @@ final class ImageFolder {
             if (!exists) {
                 FileTrees.deleteQuietly(home(digest));
                 DurableFiles.publish(work, home(digest));
-            } else if (ImageBlobs.read(work, digest) instanceof ImageBlobs blobs) {
-                blobs.writeTo(home(digest));
+            } else {
+                addLayers(work, home(digest));
             }
         } finally {
             FileTrees.deleteQuietly(work);
         }
+    }
+
+    /** The list of the layers comes last. */
+    private static void addLayers(Path from, Path home) throws IOException {
+        DurableFiles.syncTree(from);
+        for (Path file : entries(from)) {
+            Path target = home.resolve(file.getFileName());
+            if (file.endsWith(ImageFiles.MANIFEST)
+                    || file.toString().endsWith(LayerFile.BLOB_SUFFIX)
+                    || LayerFile.isPart(file) && !Files.exists(target)) {
+                Files.move(file, target, StandardCopyOption.ATOMIC_MOVE);
+            }
+        }
+        DurableFiles.publishOver(from.resolve(LayerList.FILE), home.resolve(LayerList.FILE));
     }
 
     /** Points a name at an image that {@link #place} has created. */

@@ -2,7 +2,6 @@ package io.queztl.guests.oci;
 
 import io.queztl.base.json.Json;
 import io.queztl.base.json.JsonObject;
-import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -23,15 +22,15 @@ final class ImageHistory {
     private final List<Map<String, @Nullable Object>> own = new ArrayList<>();
 
     /**
-     * @param base the image whose history the configuration begins with; null for none
+     * @param count how many entries at the beginning of the history are those of a base image
+     * @param layers how many layers that has
      */
-    ImageHistory(JsonObject config, @Nullable ImageBlobs base) throws IOException {
+    ImageHistory(JsonObject config, int count, int layers) {
         this.config = config;
-        int count = base == null ? 0 : base.config().document().objects("history").size();
         for (JsonObject each : config.objects("history")) {
             (inherited.size() < count ? inherited : own).add(new LinkedHashMap<>(each.members()));
         }
-        fit(inherited, base == null ? 0 : base.layers().size());
+        fit(inherited, layers);
     }
 
     private static List<Map<String, @Nullable Object>> withFiles(

@@ -2,124 +2,59 @@ package io.queztl.guests.oci;
 
 import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.ImageConfig;
+import io.queztl.api.spec.ImageReference;
+import io.queztl.base.files.FileTrees;
 import io.queztl.base.json.JsonObject;
-import io.queztl.guests.registry.Registry;
-import io.queztl.images.ext4.Ext4Writer;
-import io.queztl.images.tree.FileNode;
-import io.queztl.images.tree.FileTree;
-import io.queztl.images.tree.Spool;
+import io.queztl.images.partition.DiskFormatException;
+import io.queztl.linux.DurableFiles;
 import io.queztl.linux.Reasons;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
-import java.util.Locale;
-import java.util.Objects;
-import java.util.Properties;
-import java.util.UUID;
-import java.util.function.Consumer;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
-/** Builds an image's disk and metadata from its layers. */
+/** Makes images from the layers of an {@link ImageWork}. Only their last step takes the lock. */
 final class ImageMaker {
-    private static final long DISK_BYTES = 8L << 30;
-    private static final long MAX_CONTENT_BYTES = 128L << 30;
-
     /** Eight times Docker's limit. */
     private static final int MAX_LAYERS = 1024;
 
-    private static final List<String> FOLDERS =
-            List.of("dev", "proc", "sys", "etc", "run", "root", "var");
+    /** Docker refuses an image with more layers. */
+    private static final int MAX_DEPTH = 125;
 
-    /** No guest starts without these, so they replace files of the same names. */
-    private static final List<String> MOUNT_POINTS = List.of("dev", "proc", "sys");
-
-    private final Registry registry;
-    private final LayerDownloads downloads;
-    private final Path folder;
-    private final Path work;
-    private final Consumer<String> progress;
-
-    /** A layer as a manifest describes it. */
-    private record Descriptor(String digest, long size) {}
+    private final ImageWork work;
+    private final ImageCatalog catalog;
 
     /**
-     * @param work an empty folder for the result, inside the images folder
-     * @param progress receives a line for each slow step
+     * What an image is made of.
+     *
+     * @param digest of the manifest
+     * @param built whether it was built or committed here
      */
-    ImageMaker(Registry registry, LayerDownloads downloads, Path work, Consumer<String> progress) {
-        this.registry = registry;
-        this.downloads = downloads;
+    record Source(
+            String digest, byte[] manifest, byte[] config, List<Layer> layers, boolean built) {
+        /** Describes an image with a manifest of our own. */
+        static Source of(byte[] config, List<Layer> layers, boolean built) {
+            byte[] manifest = ManifestFormat.OCI.write(config, layers);
+            return new Source(Digest.of(manifest), manifest, config, layers, built);
+        }
+
+        /** Whether its manifest describes the blobs of these layers. */
+        boolean hasBlobsOf(List<Layer> others) {
+            return layers.stream()
+                    .map(Layer::digest)
+                    .toList()
+                    .equals(others.stream().map(Layer::digest).toList());
+        }
+    }
+
+    ImageMaker(ImageWork work) {
         this.work = work;
-        folder = Objects.requireNonNull(work.getParent());
-        this.progress = progress;
-    }
-
-    /** Whether a manifest describes an image rather than another kind of artifact. */
-    static boolean isImage(JsonObject manifest) {
-        String type = manifest.object("config").text("mediaType");
-        return type.isEmpty()
-                || type.startsWith("application/vnd.oci.image.config.")
-                || type.startsWith("application/vnd.docker.container.image.")
-                || type.equals("application/octet-stream");
-    }
-
-    /** Writes all files of the image's folder. */
-    void make(ManifestChoice choice) throws IOException {
-        JsonObject manifest = choice.manifest();
-        check(manifest);
-        byte[] document = registry.blob(manifest.object("config").text("digest"));
-        ImageConfig config = ImageConfig.parse(document);
-        List<Descriptor> layers = layers(manifest);
-        if (!config.layers().isEmpty() && config.layers().size() != layers.size()) {
-            throw new IOException("its manifest and its configuration list different layers");
-        }
-        long missing = 0;
-        for (Descriptor layer : layers) {
-            missing += downloads.missing(layer.digest(), layer.size());
-        }
-        DiskSpace.require(folder, missing);
-        layers.forEach(layer -> downloads.start(layer.digest(), layer.size()));
-        long room = DiskSpace.in(folder) - missing;
-        try (Spool spool = Spool.in(work, Math.min(MAX_CONTENT_BYTES, room))) {
-            FileTree tree = new FileTree(spool);
-            List<Layer> applied = new ArrayList<>();
-            for (int i = 0; i < layers.size(); i++) {
-                applied.add(apply(layers, i, config, tree));
-            }
-            finish(tree, config, document, work, progress);
-            new ImageBlobs(
-                            choice.writeTo(work.resolve(ImageBlobs.MANIFEST)),
-                            Blob.of(work.resolve(ImageFiles.CONFIG)),
-                            applied,
-                            "")
-                    .writeTo(work);
-            downloads.discard();
-            layers.forEach(layer -> downloads.report(layer.digest(), "Pull complete", 0));
-        } catch (Spool.FullException e) {
-            throw room < MAX_CONTENT_BYTES ? new IOException(DiskSpace.full(folder, 0), e) : e;
-        }
-    }
-
-    private static void check(JsonObject manifest) throws IOException {
-        if (manifest.number("schemaVersion") == 1) {
-            throw new IOException(
-                    "its manifest uses Docker's obsolete schema 1; push the image again with a"
-                            + " newer tool");
-        }
-        JsonObject config = manifest.object("config");
-        if (!isImage(manifest)) {
-            String type = manifest.text("artifactType");
-            throw new IOException(
-                    "it is not an image, but an artifact of type '%s'"
-                            .formatted(
-                                    FileTree.shown(
-                                            type.isEmpty() ? config.text("mediaType") : type)));
-        }
-        if (!Digest.isOne(config.text("digest"))) {
-            throw new IOException("its manifest is not an image manifest");
-        }
+        catalog = work.catalog();
     }
 
     /** Fails if an image has too many layers. */
@@ -132,186 +67,239 @@ final class ImageMaker {
         }
     }
 
-    private static List<Descriptor> layers(JsonObject manifest) throws IOException {
-        List<JsonObject> items = manifest.objects("layers");
-        checkCount(items.size());
-        List<Descriptor> layers = new ArrayList<>();
-        for (JsonObject item : items) {
-            int number = layers.size() + 1;
-            Descriptor layer = new Descriptor(item.text("digest"), item.number("size", -1));
-            String type = item.text("mediaType");
-            if (!Digest.isOne(layer.digest()) || layer.size() < 0) {
-                throw new IOException(
-                        "its layer %d has an invalid size or digest".formatted(number));
+    /** Names the layer in the failure of its unpacking, unless the host's disk is full. */
+    static IOException invalid(int index, IOException e, Path folder) {
+        return DiskSpace.isBlamed(e, folder)
+                ? e
+                : new IOException(
+                        "its layer %d is invalid: %s".formatted(index + 1, Reasons.withFile(e)), e);
+    }
+
+    /** Adds a layer with the changes of a container to those of its image, if that has room. */
+    Source commit(ChangedDisk result, byte[] document) throws IOException {
+        ImageStore.Image base = result.base();
+        LayerList stored = base == null ? null : catalog.layers(base.digest());
+        List<Layer> layers = new ArrayList<>();
+        int steps = 0;
+        if (base != null && stored != null && stored.layers().size() < MAX_DEPTH) {
+            layers.addAll(work.layers(base));
+            steps = JsonObject.parseDocument(base.document()).objects("history").size();
+        } else {
+            base = null;
+        }
+        ImageHistory history =
+                new ImageHistory(JsonObject.parseDocument(document), steps, layers.size());
+        if (base == null || history.changesFiles()) {
+            layers.add(
+                    work.add(
+                            base == null ? null : base.diskConfig(),
+                            result.disk(),
+                            result.ranCommands() ? DiskChanges.OF_ENGINE : Set.of()));
+        }
+        return Source.of(history.configuration(layers), layers, true);
+    }
+
+    /**
+     * Unpacks the layers of an image archive.
+     *
+     * @param manifest kept if it describes these files; null if the archive has none
+     */
+    Source load(byte[] config, List<Path> archives, @Nullable ManifestChoice manifest)
+            throws IOException {
+        List<String> diffIds = ImageConfig.parse(config).layers();
+        if (diffIds.size() != archives.size() || !diffIds.stream().allMatch(Digest::isOne)) {
+            throw new IOException("its configuration lists different layers");
+        }
+        checkCount(archives.size());
+        List<Layer> described =
+                manifest == null ? null : described(manifest, config, archives, diffIds);
+        List<Layer> layers = new ArrayList<>();
+        for (int i = 0; i < archives.size(); i++) {
+            layers.add(
+                    described == null
+                            ? load(archives.get(i), diffIds.get(i))
+                            : work.add(described.get(i), archives.get(i)));
+        }
+        if (manifest != null && described != null) {
+            return new Source(manifest.digest(), manifest.bytes(), config, layers, false);
+        }
+        Source same = stored(config);
+        return same != null ? same : Source.of(config, layers, false);
+    }
+
+    /** Returns null unless a manifest describes these files. */
+    private static @Nullable List<Layer> described(
+            ManifestChoice choice, byte[] config, List<Path> archives, List<String> diffIds) {
+        JsonObject stated = choice.manifest().object("config");
+        List<JsonObject> descriptors = choice.manifest().objects("layers");
+        if (descriptors.size() != archives.size()
+                || !Digest.of(config, stated.text("digest")).equals(stated.text("digest"))
+                || stated.number("size", -1) != config.length) {
+            return null;
+        }
+        List<Layer> layers = new ArrayList<>();
+        for (int i = 0; i < archives.size(); i++) {
+            try {
+                layers.add(Layer.described(descriptors.get(i), diffIds.get(i)));
+            } catch (IOException e) {
+                return null;
             }
-            if (layer.size() > MAX_CONTENT_BYTES) {
-                throw new IOException(
-                        "its layer %d is %d GiB, and the limit is %d GiB"
-                                .formatted(number, layer.size() >> 30, MAX_CONTENT_BYTES >> 30));
+            if (!layers.getLast().at(archives.get(i)).isIntact()) {
+                return null;
             }
-            if (!LayerFile.isKnown(type)) {
-                throw new IOException(
-                        "its layer %d has the unsupported media type '%s'"
-                                .formatted(number, FileTree.shown(type)));
-            }
-            layers.add(layer);
         }
         return layers;
     }
 
-    private Layer apply(List<Descriptor> layers, int i, ImageConfig config, FileTree tree)
+    /** A layer that is stored keeps its blob, so that registries need not receive it again. */
+    private Layer load(Path archive, String diffId) throws IOException {
+        for (Layer known : catalog.knownLayers(diffId)) {
+            if ((known.isPlain() || !known.compression().isEmpty()) && work.take(known)) {
+                return known;
+            }
+        }
+        if (!LayerFile.compression(archive).isEmpty()) {
+            Blob blob = Blob.of(archive);
+            return work.add(new Layer(diffId, 0, blob.digest(), blob.size(), "", ""), archive);
+        }
+        try (InputStream in = LayerFile.uncompressed(Files.newInputStream(archive))) {
+            return work.add(in, diffId);
+        }
+    }
+
+    /** Returns a stored image with this configuration, whose digest a copy should keep. */
+    private @Nullable Source stored(byte[] config) throws IOException {
+        List<String> diffIds = ImageConfig.parse(config).layers();
+        for (LayerList each : catalog.layerLists()) {
+            String digest = ImageFolder.digestOf(each.home());
+            if (each.layers().stream().map(Layer::diffId).toList().equals(diffIds)
+                    && each.isComplete(digest)
+                    && ImageFiles.has(each.home().resolve(ImageFiles.CONFIG), config)) {
+                byte[] manifest = Files.readAllBytes(each.home().resolve(ImageFiles.MANIFEST));
+                return new Source(digest, manifest, config, each.layers(), false);
+            }
+        }
+        return null;
+    }
+
+    /**
+     * Stores an image that cannot be pulled.
+     *
+     * @param name null for an image known only by its id
+     */
+    ImageStore.Image add(Source source, @Nullable ImageReference name) throws IOException {
+        List<String> diffIds = source.layers.stream().map(Layer::diffId).toList();
+        if (!ImageConfig.parse(source.config).layers().equals(diffIds)) {
+            throw new IOException("its configuration lists different layers");
+        }
+        checkCount(diffIds.size());
+        String reference = name == null ? ImageCatalog.unnamed(source.digest) : name.toString();
+        Path early = catalog.isWhole(source.digest) ? null : draft(source, null);
+        return catalog.locked(() ->
+                catalog.addOwn(
+                        reference,
+                        source.digest,
+                        true,
+                        home ->
+                                ImageFiles.copy(
+                                        early != null ? early : draft(source, null), home)));
+    }
+
+    /**
+     * Returns a new folder with all files of an image.
+     *
+     * @param stacked has the layers already; null if none has
+     */
+    Path draft(Source source, @Nullable ImageDisk stacked) throws IOException {
+        ImageConfig config = ImageConfig.parse(source.config);
+        Path home = disk(source.layers, config.volumes(), stacked);
+        try (DurableFiles.Draft _ = DurableFiles.draft(home);
+                DiskFolder files = DiskFolder.open(RootDisk.config(home.resolve(ImageDisk.NAME)))) {
+            Files.write(home.resolve(ImageFiles.CONFIG), source.config);
+            Files.write(home.resolve(ImageFiles.MANIFEST), source.manifest);
+            ImageFiles.storeFacts(
+                    Account.ofImage(config.user(), (path, most) -> readIfUsable(files, path, most)),
+                    source.layers.stream().mapToLong(Layer::bytes).sum(),
+                    source.built,
+                    home);
+            new LayerList(home, source.layers, ImageDisk.key(source.layers, config.volumes()))
+                    .write();
+        }
+        return home;
+    }
+
+    /** An image with an oversized {@code /etc/passwd} counts as one without. */
+    private static byte @Nullable [] readIfUsable(DiskFolder files, String path, int most)
             throws IOException {
-        Descriptor layer = layers.get(i);
-        progress.accept(
-                "fetching layer %d of %d, %s"
-                        .formatted(i + 1, layers.size(), mebibytes(layer.size())));
-        Path file = downloads.await(layer.digest());
-        downloads.report(layer.digest(), "Extracting", layer.size());
         try {
-            String diffId = config.layers().isEmpty() ? "" : config.layers().get(i);
-            return new Layer(
-                    new Blob(layer.digest(), layer.size(), file),
-                    diffId,
-                    LayerFile.apply(file, diffId, tree));
-        } catch (Spool.FullException e) {
-            throw e;
-        } catch (IOException e) {
-            if (DiskSpace.isBlamed(e, folder)) {
-                throw e;
-            }
-            downloads.discard(layer.digest());
-            throw new IOException(
-                    "its layer %d is invalid: %s".formatted(i + 1, Reasons.withFile(e)), e);
+            return files.read(path, most);
+        } catch (DiskFormatException e) {
+            return null;
         }
     }
 
-    private static String mebibytes(long bytes) {
-        return String.format(Locale.ROOT, "%.1f MiB", bytes / (double) (1 << 20));
-    }
-
-    /**
-     * Writes the folder of an image from an archive.
-     *
-     * @param archives the layers' files in the archive, which may be compressed differently from
-     *     the blobs
-     */
-    static void unpack(ImageBlobs blobs, List<Path> archives, Path work, Consumer<String> progress)
+    /** Returns a new folder with some layers and their disk, which a stored image may have. */
+    Path disk(List<Layer> layers, List<String> volumes, @Nullable ImageDisk stacked)
             throws IOException {
-        List<Layer> applied = new ArrayList<>();
-        try (Spool spool = Spool.in(work, DiskSpace.in(work))) {
-            FileTree tree = new FileTree(spool);
-            for (Layer layer : blobs.layers()) {
-                long bytes = LayerFile.apply(archives.get(applied.size()), layer.diffId(), tree);
-                applied.add(new Layer(layer.blob(), layer.diffId(), bytes));
-            }
-            write(
-                    new ImageBlobs(blobs.manifest(), blobs.config(), applied, ""),
-                    tree,
-                    work,
-                    progress);
-        }
-    }
-
-    /** Writes the folder of an image whose layers are unpacked and measured. */
-    static void write(ImageBlobs blobs, FileTree tree, Path work, Consumer<String> progress)
-            throws IOException {
-        byte[] document = Files.readAllBytes(blobs.config().file());
-        finish(tree, ImageConfig.parse(document), document, work, progress);
-        blobs.writeTo(work);
-    }
-
-    /**
-     * Writes the disk and its metadata.
-     *
-     * @param work the target folder
-     */
-    private static void finish(
-            FileTree tree,
-            ImageConfig config,
-            byte[] document,
-            Path work,
-            Consumer<String> progress)
-            throws IOException {
-        addFolders(tree, config.volumes());
-        Account account = Account.ofImage(config.user(), tree::contents);
-        long bytes = tree.spool().length();
-        progress.accept("writing its file system, " + mebibytes(bytes));
-        writeDisk(tree, config.volumes(), work.resolve("disk.raw"));
-        Files.write(work.resolve("config.json"), document);
-        storeFacts(account, bytes, work.resolve("image.properties"));
-    }
-
-    /** Adds the folders that every guest needs, and the image's volumes. */
-    private static void addFolders(FileTree tree, List<String> volumes) throws IOException {
-        for (String name : FOLDERS) {
-            if (tree.find(name, false) == null) {
-                tree.add(name, addedFolder(name.equals("root") ? 0700 : 0755));
-            } else if (MOUNT_POINTS.contains(name)) {
-                tree.directory(name, 0755);
+        String key = ImageDisk.key(layers, volumes);
+        LayerList similar = similar(layers, key);
+        Path other = similar == null ? null : similar.home().resolve(ImageDisk.NAME);
+        Path home = Files.createDirectory(work.newFile());
+        try (DurableFiles.Draft _ = DurableFiles.draft(home)) {
+            for (Layer layer : layers) {
+                work.linkInto(layer, home);
             }
         }
-        for (String volume : volumes) {
+        if (similar != null && other != null && similar.disk().equals(key) && reuse(other, home)) {
+            return home;
+        }
+        ImageDisk disk = stacked != null ? stacked : new ImageDisk();
+        for (int i = 0; stacked == null && i < layers.size(); i++) {
             try {
-                byte[] name = volume.getBytes(StandardCharsets.UTF_8);
-                tree.directory(new String(name, StandardCharsets.ISO_8859_1), 0755);
+                disk.add(layers.get(i), home);
             } catch (IOException e) {
-                // An invalid path; the image works without it.
+                throw invalid(i, e, home);
             }
         }
-        if (tree.find("tmp", false) == null) {
-            tree.add("tmp", addedFolder(01777));
+        disk.write(home, key, volumes, other);
+        return home;
+    }
+
+    /** Links a disk, unless it has just been deleted or has other files of the same layers. */
+    private boolean reuse(Path disk, Path home) throws IOException {
+        Path links = Files.createDirectory(work.newFile());
+        try {
+            ImageDisk.link(disk, links.resolve(ImageDisk.NAME));
+            List<Path> added = new ArrayList<>();
+            for (Path file : ImageFolder.entries(links)) {
+                Path own = home.resolve(file.getFileName());
+                if (!Files.exists(own)) {
+                    added.add(file);
+                } else if (LayerFile.isPart(own) && Files.size(own) != Files.size(file)) {
+                    return false;
+                }
+            }
+            for (Path file : added) {
+                Files.move(file, home.resolve(file.getFileName()));
+            }
+            return true;
+        } catch (IOException e) {
+            Files.deleteIfExists(home.resolve(ImageDisk.NAME));
+            return false;
+        } finally {
+            FileTrees.deleteQuietly(links);
         }
     }
 
-    private static FileNode addedFolder(int permissions) {
-        return new FileNode(FileNode.Kind.DIRECTORY, permissions)
-                .changed(DiskFolder.ADDED_SECONDS, 0);
-    }
-
-    /**
-     * Writes a tree as a disk with free space.
-     *
-     * @param volumes folders to create
-     * @param target a new file
-     */
-    static void writeDisk(FileTree tree, List<String> volumes, Path target) throws IOException {
-        addFolders(tree, volumes);
-        long bytes = tree.spool().length();
-        Ext4Writer.write(
-                        tree,
-                        target,
-                        diskBytes(bytes),
-                        UUID.randomUUID(),
-                        "root",
-                        System.currentTimeMillis() / 1000)
-                .store(target);
-    }
-
-    /** The size of the disk for files of this size. */
-    static long diskBytes(long content) {
-        return Math.max(DISK_BYTES, 2 * content + (1L << 30) & -(1L << 20));
-    }
-
-    /** Stores the metadata that a run needs in addition to the image's configuration. */
-    static void storeFacts(Account account, long bytes, Path target) throws IOException {
-        Properties facts = new Properties();
-        facts.setProperty("version", "1");
-        facts.setProperty("user", "" + account.user());
-        facts.setProperty("group", "" + account.group());
-        facts.setProperty(
-                "groups",
-                String.join(",", account.groups().stream().map(String::valueOf).toList()));
-        facts.setProperty("home", account.home());
-        facts.setProperty("bytes", "" + bytes);
-        Path disk = target.resolveSibling(ImageFiles.DISK);
-        Path base = target.resolveSibling(DerivedDisk.BASE);
-        if (Files.exists(base)) {
-            facts.setProperty(ImageFiles.BASE_BYTES, "" + Files.size(base));
-            disk = target.resolveSibling(DerivedDisk.OVERLAY);
-        }
-        if (Files.exists(disk)) {
-            facts.setProperty(ImageFiles.DISK_BYTES, "" + Files.size(disk));
-        }
-        ImageFiles.store(facts, target);
+    /** Returns the image with this disk, or else the newest with the most of these layers. */
+    private @Nullable LayerList similar(List<Layer> layers, String key) throws IOException {
+        return catalog.layerLists().stream()
+                .filter(each -> each.common(layers) > 0)
+                .filter(each -> Files.exists(each.home().resolve(ImageDisk.NAME)))
+                .max(
+                        Comparator.<LayerList, Boolean>comparing(each -> each.disk().equals(key))
+                                .thenComparing(each -> each.common(layers))
+                                .thenComparing(each -> each.home().toFile().lastModified()))
+                .orElse(null);
     }
 }

@@ -69,6 +69,12 @@ public final class ImageMetadata {
         return files.get(ImageStore.DIGEST);
     }
 
+    /** Whether a VM was created from the image with this digest, or from none yet. */
+    public static boolean fits(Path vmFolder, @Nullable String digest) {
+        String own = digest(ofVm(vmFolder));
+        return own == null || own.equals(digest);
+    }
+
     /** Writes them into the folder of a VM. Other names in the map are ignored. */
     public static void write(Map<String, String> files, Path vmFolder) throws IOException {
         Path folder = DurableFiles.createFolders(vmFolder.resolve(ImageStore.OF_VM));

@@ -14,12 +14,16 @@ import io.queztl.guests.registry.RegistryPush;
 import io.queztl.guests.registry.RetryPolicy;
 import io.queztl.linux.Reasons;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SequencedMap;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Pushes stored images to registries, and sends only the blobs that a registry lacks. */
@@ -39,7 +43,7 @@ public final class ImagePush {
      * @param digest its digest
      * @param size its size in bytes
      */
-    public record Pushed(String digest, long size) {}
+    public record Pushed(String digest, long size, String mediaType) {}
 
     /**
      * @param progress receives warnings, and the reason for each retry
@@ -73,14 +77,13 @@ public final class ImagePush {
      * @throws CommandException if the push fails
      */
     public Pushed push(ImageStore.Image image, ImageReference target, LayerProgress listener) {
-        ImageStore store = new ImageStore(cache, home, progress);
-        try (RegistryPush registry = new RegistryPush(target, home, login, retryPolicy, progress);
-                ImagePacker packer = store.packer()) {
+        ImageStore store = new ImageStore(cache, home, retryPolicy, progress);
+        try (ImageWork work = store.work();
+                Transfer transfer = open(target, work, listener)) {
             // Fails early without a login, before a layer is packed.
-            boolean _ = registry.has(image.digest());
-            Transfer transfer = new Transfer(store, image, target, registry, listener);
-            if (store.blobs(image) == null) {
-                Pushed pushed = transfer.mountWhole();
+            boolean _ = transfer.registry.has(image.digest());
+            if (store.layers(image) == null) {
+                Pushed pushed = transfer.mountWhole(image);
                 if (pushed != null) {
                     return pushed;
                 }
@@ -88,7 +91,7 @@ public final class ImagePush {
                         "the layers of %s are not stored; pushing it as one layer, with another id"
                                 .formatted(target));
             }
-            return transfer.send(packer.export(image));
+            return transfer.send(ImageExport.source(work, image), true);
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.BAD_IMAGE,
@@ -97,10 +100,21 @@ public final class ImagePush {
         }
     }
 
-    /** One image on its way to one repository. */
-    private final class Transfer {
-        private final ImageStore.Image image;
+    /**
+     * Begins to send blobs and manifests to a repository.
+     *
+     * @param target with the tag for the manifests that get one
+     */
+    public Transfer open(ImageReference target, ImageWork work, LayerProgress listener)
+            throws IOException {
+        return new Transfer(target, work, listener);
+    }
+
+    /** A connection to one repository. The messages of its exceptions are clauses. */
+    public final class Transfer implements AutoCloseable {
+        private final ImageStore store = new ImageStore(cache, home, progress);
         private final ImageReference target;
+        private final ImageWork work;
         private final RegistryPush registry;
         private final LayerProgress listener;
 
@@ -111,15 +125,10 @@ public final class ImagePush {
         private final SequencedMap<ImageReference, ImageStore.Image> neighbours =
                 new LinkedHashMap<>();
 
-        Transfer(
-                ImageStore store,
-                ImageStore.Image image,
-                ImageReference target,
-                RegistryPush registry,
-                LayerProgress listener) {
-            this.image = image;
+        private Transfer(ImageReference target, ImageWork work, LayerProgress listener)
+                throws IOException {
             this.target = target;
-            this.registry = registry;
+            this.work = work;
             this.listener = listener;
             for (ImageStore.Image each : store.list()) {
                 ImageReference name = ImageReference.parse(each.reference());
@@ -132,17 +141,28 @@ public final class ImagePush {
                     neighbours.putLast(name, each);
                 }
             }
+            registry = new RegistryPush(target, home, login, retryPolicy, progress);
         }
 
-        Pushed send(ImageBlobs blobs) throws IOException {
-            for (Layer layer : blobs.layers()) {
-                send(layer.blob(), listener);
+        /**
+         * Sends all of an image.
+         *
+         * @param tagged false if only its digest names it
+         */
+        public Pushed image(byte[] config, List<Layer> layers, boolean tagged) throws IOException {
+            return send(ImageMaker.Source.of(config, layers, true), tagged);
+        }
+
+        private Pushed send(ImageMaker.Source image, boolean tagged) throws IOException {
+            List<Layer> layers = new ArrayList<>();
+            for (Layer layer : image.layers()) {
+                layers.add(send(layer));
             }
-            send(blobs.config(), LayerProgress.NONE);
-            Pushed pushed = offer(Files.readAllBytes(blobs.manifest().file()));
+            send(image.config());
+            Pushed pushed = image.hasBlobsOf(layers) ? offer(image.manifest(), tagged) : null;
             for (ManifestFormat format : ManifestFormat.values()) {
                 if (pushed == null) {
-                    pushed = offer(format.write(blobs.config(), blobs.layers()));
+                    pushed = offer(format.write(image.config(), layers), tagged);
                 }
             }
             if (pushed == null) {
@@ -152,27 +172,49 @@ public final class ImagePush {
             return pushed;
         }
 
-        private void send(Blob blob, LayerProgress shown) throws IOException {
-            String digest = blob.digest();
-            if (!reuse(digest, shown)) {
-                shown.layer(digest, "Preparing", 0, 0);
-                blob.verify();
-                registry.upload(
-                        digest,
-                        blob.file(),
-                        blob.size(),
-                        n -> shown.layer(digest, "Pushing", n, blob.size()));
-                shown.layer(digest, "Pushed", 0, 0);
+        /** Sends a layer unless the registry has it, and returns it as {@link ImageWork#export}. */
+        public Layer send(Layer layer) throws IOException {
+            if (reuse(layer.digest(), layer.source(), listener)) {
+                return layer;
+            }
+            listener.layer(layer.digest(), "Preparing", 0, 0);
+            ImageWork.Exported exported = work.export(layer);
+            Blob blob = exported.blob();
+            LayerProgress shown =
+                    (_, status, done, size) -> listener.layer(layer.digest(), status, done, size);
+            if (blob.digest().equals(layer.digest()) || !reuse(blob.digest(), "", shown)) {
+                upload(blob, shown);
+            }
+            return exported.layer();
+        }
+
+        /** Sends a small blob, such as a configuration, unless the registry has it. */
+        public void send(byte[] document) throws IOException {
+            String digest = Digest.of(document);
+            if (!reuse(digest, "", LayerProgress.NONE)) {
+                Path file = Files.write(work.newFile(), document);
+                upload(new Blob(digest, document.length, file), LayerProgress.NONE);
             }
         }
 
+        private void upload(Blob blob, LayerProgress shown) throws IOException {
+            String digest = blob.digest();
+            registry.upload(
+                    digest,
+                    blob.file(),
+                    blob.size(),
+                    n -> shown.layer(digest, "Pushing", n, blob.size()));
+            shown.layer(digest, "Pushed", 0, 0);
+        }
+
         /** Whether the repository has a blob, or has mounted it from another. */
-        private boolean reuse(String digest, LayerProgress shown) throws IOException {
+        private boolean reuse(String digest, String source, LayerProgress shown)
+                throws IOException {
             if (registry.has(digest)) {
                 shown.layer(digest, "Layer already exists", 0, 0);
                 return true;
             }
-            for (String other : repositoriesWith(digest)) {
+            for (String other : repositoriesWith(digest, source)) {
                 if (registry.mount(digest, other)) {
                     shown.layer(digest, "Mounted from " + other, 0, 0);
                     return true;
@@ -181,34 +223,53 @@ public final class ImagePush {
             return false;
         }
 
-        private List<String> repositoriesWith(String digest) {
-            return neighbours.entrySet().stream()
-                    .filter(each -> has(each.getValue(), digest))
-                    .map(each -> each.getKey().repository())
+        private List<String> repositoriesWith(String digest, String source) {
+            String here = target.registry() + "/";
+            return Stream.concat(
+                            Stream.of(source)
+                                    .filter(each -> each.startsWith(here))
+                                    .map(each -> each.substring(here.length())),
+                            neighbours.entrySet().stream()
+                                    .filter(each -> mentions(each.getValue(), digest))
+                                    .map(each -> each.getKey().repository()))
                     .filter(each -> !each.equals(target.repository()))
                     .distinct()
                     .limit(MAX_MOUNTS)
                     .toList();
         }
 
-        private boolean has(ImageStore.Image other, String digest) {
-            return other.digest().equals(image.digest())
-                    || Files.exists(ImageBlobs.layerFile(other.disk().resolveSibling("."), digest));
+        private static boolean mentions(ImageStore.Image image, String digest) {
+            try {
+                Path manifest = image.disk().resolveSibling(ImageFiles.MANIFEST);
+                return Files.readString(manifest, StandardCharsets.ISO_8859_1).contains(digest);
+            } catch (IOException e) {
+                return false; // it was stored without, or has just been deleted
+            }
         }
 
-        /** Uploads a manifest; returns null if the registry refuses its format. */
-        private @Nullable Pushed offer(byte[] manifest) throws IOException {
+        /** Uploads an image's manifest; returns null if the registry refuses its format. */
+        private @Nullable Pushed offer(byte[] manifest, boolean tagged) throws IOException {
             String type = ManifestFormat.typeOf(JsonObject.parseDocument(manifest));
-            return registry.manifest(target.version(), type, manifest)
-                    ? new Pushed(Digest.of(manifest), manifest.length)
+            String digest = Digest.of(manifest);
+            return registry.manifest(tagged ? target.version() : digest, type, manifest)
+                    ? new Pushed(digest, manifest.length, type)
                     : null;
+        }
+
+        /** Uploads any manifest or index under the tag. What it refers to must be there. */
+        public Pushed manifest(String mediaType, byte[] document) throws IOException {
+            if (!registry.manifest(target.version(), mediaType, document)) {
+                throw new IOException(
+                        "the registry does not accept a manifest of type " + mediaType);
+            }
+            return new Pushed(Digest.of(document), document.length, mediaType);
         }
 
         /**
          * Pushes an image whose blobs only the registry has, under another name; returns null if it
          * lacks any.
          */
-        @Nullable Pushed mountWhole() throws IOException {
+        private @Nullable Pushed mountWhole(ImageStore.Image image) throws IOException {
             for (Map.Entry<ImageReference, ImageStore.Image> other : neighbours.entrySet()) {
                 if (!other.getValue().digest().equals(image.digest())) {
                     continue;
@@ -220,18 +281,26 @@ public final class ImagePush {
                 } catch (IOException e) {
                     continue; // it was never there, or has been deleted
                 }
-                return reuseAll(JsonObject.parseDocument(manifest)) ? offer(manifest) : null;
+                String source = LayerDownloads.repository(other.getKey());
+                return reuseAll(JsonObject.parseDocument(manifest), source)
+                        ? offer(manifest, true)
+                        : null;
             }
             return null;
         }
 
-        private boolean reuseAll(JsonObject manifest) throws IOException {
+        private boolean reuseAll(JsonObject manifest, String source) throws IOException {
             for (JsonObject layer : manifest.objects("layers")) {
-                if (!reuse(layer.text("digest"), listener)) {
+                if (!reuse(layer.text("digest"), source, listener)) {
                     return false;
                 }
             }
-            return reuse(manifest.object("config").text("digest"), LayerProgress.NONE);
+            return reuse(manifest.object("config").text("digest"), source, LayerProgress.NONE);
+        }
+
+        @Override
+        public void close() {
+            registry.close();
         }
     }
 }

@@ -7,7 +7,6 @@ import io.queztl.api.spec.ImageReference;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
-import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.FolderWriter;
 import io.queztl.base.files.Home;
 import io.queztl.guests.registry.LayerProgress;
@@ -15,11 +14,9 @@ import io.queztl.guests.registry.Registry;
 import io.queztl.guests.registry.RegistryLogin;
 import io.queztl.guests.registry.RetryPolicy;
 import io.queztl.images.disk.DiskImage;
-import io.queztl.images.disk.ImageFormat;
-import io.queztl.images.tree.FileTree;
-import io.queztl.images.tree.Spool;
+import io.queztl.images.disk.LayeredImage;
+import io.queztl.images.ext4.Ext4Growth;
 import io.queztl.linux.AccessRules;
-import io.queztl.linux.DataMap;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.Reasons;
 import io.queztl.vmm.config.DiskConfig;
@@ -29,7 +26,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -37,8 +33,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The user's OCI images, stored as disks: a folder per manifest with the root file system, the
- * configuration and the layers, and a file per name that refers to one. Pulled images are in the
+ * The user's OCI images: a folder per manifest with the configuration, links to the unpacked layers
+ * and a disk that refers to those, and a file per name that refers to one. Pulled images are in the
  * cache; those that were built, committed, loaded or tagged are in the data folder ({@link
  * ImageCatalog}).
  */
@@ -51,11 +47,6 @@ public final class ImageStore {
 
     static final String DIGEST = "digest";
 
-    private static final String INDEX = "index";
-
-    /** An image with no more content gets a disk of its own in a moment. */
-    private static final long SMALL_BYTES = 32 << 20;
-
     /** A minimal configuration. */
     private static final String PLAIN = "{\"os\":\"linux\",\"architecture\":\"amd64\"}";
 
@@ -64,10 +55,12 @@ public final class ImageStore {
      *
      * @param reference its name
      * @param digest of its manifest
-     * @param disk its root file system: a raw image, or an overlay
+     * @param disk its root file system: a layered disk, or for version 1 a raw image or an overlay
      * @param config its configuration
      * @param account the account that its command runs as
-     * @param bytes the total size of its files
+     * @param bytes the total size of the files in its layers
+     * @param platform such as {@code linux/amd64}
+     * @param built whether it was built or committed here
      */
     public record Image(
             String reference,
@@ -75,12 +68,42 @@ public final class ImageStore {
             Path disk,
             ImageConfig config,
             Account account,
-            long bytes) {
+            long bytes,
+            String platform,
+            boolean built) {
+        /** Describes an image for linux/amd64 that is not in the store. */
+        public Image(
+                String reference,
+                String digest,
+                Path disk,
+                ImageConfig config,
+                Account account,
+                long bytes) {
+            this(reference, digest, disk, config, account, bytes, ImageConfig.PLATFORM, false);
+        }
+
         /** Returns the configuration for reading its disk. */
         public DiskConfig diskConfig() {
-            boolean overlay = DerivedDisk.is(disk);
-            return new DiskConfig(
-                    disk.toString(), RootDisk.formatOf(disk), true, "", false, overlay, false);
+            return RootDisk.config(disk);
+        }
+
+        /** Reads its configuration, byte for byte. */
+        public byte[] document() throws IOException {
+            return Files.readAllBytes(disk.resolveSibling(CONFIG));
+        }
+
+        /**
+         * Returns this image.
+         *
+         * @throws CommandException if it is for another platform
+         */
+        public Image runnable() {
+            return guarded(
+                    reference,
+                    () -> {
+                        ImageConfig.requirePlatform(platform, ImageConfig.PLATFORM);
+                        return this;
+                    });
         }
     }
 
@@ -158,11 +181,13 @@ public final class ImageStore {
     /** Returns the image of a guest, and pulls it as the guest's policy says. */
     public Image obtain(Guest.Image guest) {
         ImageReference reference = ImageReference.parse(guest.image());
-        return switch (guest.pull()) {
-            case ALWAYS -> pull(reference);
-            case MISSING -> obtain(reference);
-            case NEVER -> stored(reference);
-        };
+        Image image =
+                switch (guest.pull()) {
+                    case ALWAYS -> pull(reference);
+                    case MISSING -> obtain(reference);
+                    case NEVER -> stored(reference);
+                };
+        return image.runnable();
     }
 
     /** Returns the named image, which must be stored. */
@@ -180,16 +205,50 @@ public final class ImageStore {
 
     /** Pulls the current version of the named image. */
     public Image pull(ImageReference reference) {
-        return changed(reference, () -> pullLocked(reference, progress, LayerProgress.NONE));
+        return pull(reference, ImageConfig.PLATFORM, progress, LayerProgress.NONE);
     }
 
     /** Pulls an image, and reports the progress of its layers instead of the steps. */
     public Image pull(ImageReference reference, LayerProgress listener) {
-        return changed(reference, () -> pullLocked(reference, line -> {}, listener));
+        return pull(reference, ImageConfig.PLATFORM, listener);
     }
 
-    private interface Work<T> {
+    /**
+     * Pulls the image of a platform. Unless that is linux/amd64, it is named by its digest.
+     *
+     * @param platform {@code OS/ARCHITECTURE[/VARIANT]}
+     */
+    public Image pull(ImageReference reference, String platform, LayerProgress listener) {
+        return pull(reference, platform, _ -> {}, listener);
+    }
+
+    private Image pull(
+            ImageReference reference,
+            String platform,
+            Consumer<String> steps,
+            LayerProgress listener) {
+        return guarded(reference, () -> pulls().image(this, reference, platform, steps, listener));
+    }
+
+    ImagePull pulls() {
+        return new ImagePull(cache, home, login, retryPolicy, progress);
+    }
+
+    /** Reads from the repository of an image, with this store's login. */
+    public <T> T read(ImageReference image, Registry.Reading<T> reading) throws IOException {
+        return pulls().read(image, reading);
+    }
+
+    void report(String line) {
+        progress.accept(line);
+    }
+
+    interface Work<T> {
         T run() throws IOException;
+    }
+
+    static <T> T guarded(@Nullable ImageReference name, Work<T> work) {
+        return guarded(name == null ? "<none>" : name.toString(), work);
     }
 
     private static <T> T guarded(String reference, Work<T> work) {
@@ -201,15 +260,6 @@ public final class ImageStore {
                     "cannot use image %s: %s.".formatted(reference, Reasons.withFile(e)),
                     e);
         }
-    }
-
-    private Path folder() {
-        return cache.folder("images");
-    }
-
-    /** The folder for the layers of unfinished pulls. */
-    private Path layers() {
-        return cache.folder("images/layers");
     }
 
     /**
@@ -256,9 +306,7 @@ public final class ImageStore {
     }
 
     private static void update(Path file, byte[] content) throws IOException {
-        if (file.toFile().length() != content.length
-                || !Files.isRegularFile(file)
-                || !Arrays.equals(Files.readAllBytes(file), content)) {
+        if (!ImageFiles.has(file, content)) {
             DurableFiles.write(file, content);
         }
     }
@@ -268,7 +316,7 @@ public final class ImageStore {
         Path copy = DurableFiles.createFolders(folder.resolve(OF_VM));
         byte[] config = PLAIN.getBytes(StandardCharsets.UTF_8);
         DurableFiles.write(copy.resolve(CONFIG), config);
-        ImageMaker.storeFacts(new Account(0, 0, List.of(), "/root"), 0, copy.resolve(FACTS));
+        ImageFiles.storeFacts(new Account(0, 0, List.of(), "/root"), 0, false, copy);
         DurableFiles.write(copy.resolve(DIGEST), Digest.of(config));
     }
 
@@ -363,16 +411,20 @@ public final class ImageStore {
      * @param reference its name; null for an image known only by its digest
      */
     public Image make(ChangedDisk result, byte[] document, @Nullable ImageReference reference) {
+        return make(reference, maker -> maker.commit(result, document));
+    }
+
+    private interface Making {
+        ImageMaker.Source source(ImageMaker maker) throws IOException;
+    }
+
+    private Image make(@Nullable ImageReference name, Making making) {
         return guarded(
-                reference == null ? "<none>" : reference.toString(),
+                name,
                 () -> {
-                    try (ImagePacker packer = packer()) {
-                        ImageBlobs blobs = packer.derive(result, document);
-                        ImageReference name =
-                                reference == null
-                                        ? ImageReference.parse("built@" + blobs.manifest().digest())
-                                        : reference;
-                        return add(name, blobs, work -> write(result.disk(), blobs, work));
+                    try (ImageWork work = work()) {
+                        ImageMaker maker = new ImageMaker(work);
+                        return maker.add(making.source(maker), name);
                     }
                 });
     }
@@ -389,19 +441,16 @@ public final class ImageStore {
             Function<String, byte[]> configuration,
             @Nullable ImageReference reference) {
         return guarded(
-                reference == null ? "<none>" : reference.toString(),
+                reference,
                 () -> {
-                    try (ImagePacker packer = packer();
-                            Spool spool = packer.spool()) {
-                        FileTree tree = new FileTree(spool);
-                        ImageBlobs blobs = packer.receive(archive, tree, configuration);
-                        String id = blobs.config().digest();
-                        ImageReference name =
-                                reference == null
-                                        ? ImageReference.parse("loaded@" + id)
-                                        : reference;
-                        add(name, blobs, work -> ImageMaker.write(blobs, tree, work, progress));
-                        return id;
+                    try (ImageWork work = work()) {
+                        Layer layer = work.add(archive, "");
+                        byte[] config = configuration.apply(layer.diffId());
+                        new ImageMaker(work)
+                                .add(
+                                        ImageMaker.Source.of(config, List.of(layer), false),
+                                        reference);
+                        return Digest.of(config);
                     }
                 });
     }
@@ -424,33 +473,17 @@ public final class ImageStore {
             List<Path> layers,
             @Nullable ManifestChoice manifest,
             ImageReference name) {
-        return guarded(
-                name.toString(),
-                () -> {
-                    try (ImagePacker packer = packer()) {
-                        ImageBlobs blobs = packer.adopt(document, layers, manifest);
-                        return add(
-                                name,
-                                blobs,
-                                work -> ImageMaker.unpack(blobs, layers, work, progress));
-                    }
-                });
+        return make(name, maker -> maker.load(document, layers, manifest));
     }
 
-    private Image add(ImageReference name, ImageBlobs blobs, ImageFolder.Making making)
-            throws IOException {
-        return catalog.locked(
-                () -> catalog.addOwn(name.toString(), blobs.manifest().digest(), true, making));
+    /** Returns a new folder for work with layers. */
+    public ImageWork work() throws IOException {
+        return new ImageWork(this, catalog, cache);
     }
 
-    /** Returns a packer, which exports images. */
-    public ImagePacker packer() throws IOException {
-        return new ImagePacker(catalog, cache);
-    }
-
-    /** Returns the blobs of an image; null if it was stored without its layers, or any is lost. */
-    public @Nullable ImageBlobs blobs(Image image) {
-        return catalog.blobs(image.digest());
+    /** Returns the layers of an image; null if it was stored without them, or any is lost. */
+    public @Nullable List<Layer> layers(Image image) {
+        return catalog.layers(image.digest()) instanceof LayerList list ? list.layers() : null;
     }
 
     /** Returns the image that has a name; null if there is none, or it is damaged. */
@@ -486,166 +519,82 @@ public final class ImageStore {
         if (!Digest.isOne(digest)) {
             throw CommandException.usage("invalid digest of image %s.".formatted(name));
         }
+        ImageFolder.Making making =
+                folder -> {
+                    files.write(folder);
+                    ImageFiles.adoptLayers(folder);
+                };
         return changed(
                 name,
                 () ->
                         pulled
-                                ? catalog.addPulled(name.toString(), digest, false, files::write)
-                                : catalog.addOwn(name.toString(), digest, false, files::write));
+                                ? catalog.addPulled(name.toString(), digest, false, making)
+                                : catalog.addOwn(name.toString(), digest, false, making));
     }
 
-    private void write(DiskConfig disk, ImageBlobs blobs, Path work) throws IOException {
-        byte[] document = Files.readAllBytes(blobs.config().file());
-        Account account;
-        long bytes;
-        try (DiskFolder files = DiskFolder.open(disk)) {
-            account = Account.ofImage(ImageConfig.parse(document).user(), files::read);
-            bytes = files.survey(null).bytes();
-        }
-        try (DiskImage source = DerivedDisk.open(disk)) {
-            Path raw = work.resolve(ImageFiles.DISK);
-            boolean enlarged = source.size() > ImageMaker.diskBytes(bytes);
-            if (disk.format() == ImageFormat.RAW) {
-                RootDisk.link(Path.of(disk.location()), raw);
-            } else if (bytes > SMALL_BYTES) {
-                DerivedDisk.write(
-                        source, work.resolve(DerivedDisk.OVERLAY), work.resolve(DerivedDisk.BASE));
-            } else if (enlarged) {
-                unpack(blobs, work);
-                return;
-            } else {
-                DiskCopy.toRaw(source, raw);
-            }
-        }
-        Files.write(work.resolve(CONFIG), document);
-        ImageMaker.storeFacts(account, bytes, work.resolve(FACTS));
-        blobs.writeTo(work);
-    }
-
-    private void unpack(ImageBlobs blobs, Path work) throws IOException {
-        ImageMaker.unpack(
-                blobs,
-                blobs.layers().stream().map(layer -> layer.blob().file()).toList(),
-                work,
-                progress);
-    }
-
-    /** Returns a disk of an image that a VM can have with this size. */
+    /** Returns a disk of an image that a container can have with this size. */
     public Path diskFor(Image image, long bytes) {
         return guarded(
-                image.reference(),
-                () ->
-                        !DerivedDisk.is(image.disk()) || DerivedDisk.fits(image, bytes)
-                                ? image.disk()
-                                : rawDisk(image));
+                image.runnable().reference(),
+                () -> fits(image, bytes) ? image.disk() : plainDisk(image));
     }
 
     /**
-     * Returns an image's files on a raw disk of the usual size, which the first call may have to
-     * unpack.
+     * An overlay of version 1 has the file system of the VM that it came from, which cannot shrink.
      */
-    public Path rawDisk(Image image) {
-        Path raw = image.disk().resolveSibling(ImageFiles.DISK);
-        return !DerivedDisk.is(image.disk()) || Files.exists(raw)
-                ? raw
-                : guarded(image.reference(), () -> catalog.locked(() -> addRawDisk(image, raw)));
+    private static boolean fits(Image image, long bytes) throws IOException {
+        if (!image.diskConfig().overlay()) {
+            return true;
+        }
+        try (DiskImage disk = RootDisk.open(image.disk())) {
+            return Math.abs(disk.size() - bytes) <= bytes / 16
+                    || disk.size() < bytes && Ext4Growth.isUnmounted(disk);
+        }
     }
 
-    private Path addRawDisk(Image image, Path raw) throws IOException {
-        if (Files.exists(raw)) {
-            return raw;
+    /**
+     * Returns an image's files on a disk of the usual size that is no overlay. For an overlay of
+     * version 1, the first call makes that from the layers.
+     */
+    public Path plainDisk(Image image) {
+        Path disk = image.disk().resolveSibling(ImageDisk.NAME);
+        if (!image.diskConfig().overlay()) {
+            return image.disk();
         }
-        // The store's next change deletes what a killed process leaves.
-        Path work =
-                Files.createTempDirectory(raw.resolveSibling("..").normalize(), ImageFolder.NEW);
-        try (DiskImage source = DerivedDisk.open(image.diskConfig())) {
-            if (blobs(image) instanceof ImageBlobs blobs) {
-                unpack(blobs, work);
-            } else {
-                DiskCopy.toRaw(source, work.resolve(ImageFiles.DISK));
+        return guarded(
+                image.reference(),
+                () -> {
+                    if (Files.exists(disk)) {
+                        return disk;
+                    }
+                    try (ImageWork work = work()) {
+                        Path made =
+                                new ImageMaker(work)
+                                        .disk(work.layers(image), image.config().volumes(), null)
+                                        .resolve(ImageDisk.NAME);
+                        return catalog.locked(() -> addDisk(made, disk));
+                    }
+                });
+    }
+
+    private static Path addDisk(Path made, Path disk) throws IOException {
+        if (!Files.exists(disk)) {
+            for (String id : LayeredImage.parts(made)) {
+                ImageFiles.share(
+                        LayeredImage.part(made, id), LayeredImage.part(disk, id), List.of());
             }
-            DurableFiles.publish(work.resolve(ImageFiles.DISK), raw);
-            DataMap.copy(work.resolve(ImageFiles.DISK), raw);
-            return raw;
-        } finally {
-            FileTrees.deleteQuietly(work);
+            DurableFiles.syncFolder(disk.resolveSibling("."));
+            ImageFiles.share(made, disk, List.of());
         }
+        return disk;
     }
 
     private <T> T changed(ImageReference reference, Work<T> change) {
         return guarded(reference.toString(), () -> catalog.locked(change::run));
     }
 
-    /** Removes a name, and the disk if no other name has it; false if there is none. */
+    /** Removes a name, and the image if no other name has it; false if there is none. */
     public boolean remove(ImageReference reference) {
-        return changed(
-                reference,
-                () -> {
-                    boolean there = catalog.remove(reference.toString());
-                    FileTrees.deleteQuietly(layers());
-                    return there;
-                });
-    }
-
-    /**
-     * @param steps receives the slow steps; {@code progress} receives the reasons for retries
-     */
-    private Image pullLocked(
-            ImageReference reference, Consumer<String> steps, LayerProgress listener)
-            throws IOException {
-        steps.accept("pulling " + reference);
-        try {
-            Image image =
-                    Registry.read(
-                            reference,
-                            home,
-                            login,
-                            retryPolicy,
-                            progress,
-                            registry -> pullFrom(registry, reference, steps, listener));
-            LayerDownloads.sweep(layers());
-            return image;
-        } catch (IOException e) {
-            throw DiskSpace.isBlamed(e, folder())
-                    ? new IOException(DiskSpace.full(folder(), 0), e)
-                    : e;
-        }
-    }
-
-    private Image pullFrom(
-            Registry registry,
-            ImageReference reference,
-            Consumer<String> steps,
-            LayerProgress listener)
-            throws IOException {
-        Image stored = reference.tag() == null ? null : find(reference);
-        String tagged = stored == null ? null : registry.digestOf(reference.version());
-        if (stored != null
-                && tagged != null
-                && blobs(stored) != null
-                && isPulled(reference)
-                && (tagged.equals(stored.digest()) || tagged.equals(indexOf(stored)))) {
-            return stored;
-        }
-        ManifestChoice choice = ManifestChoice.of(registry, reference.version());
-        return catalog.addPulled(
-                reference.toString(),
-                choice.digest(),
-                true,
-                work -> {
-                    try (LayerDownloads downloads =
-                            new LayerDownloads(registry, layers(), catalog.blobs(), listener)) {
-                        new ImageMaker(registry, downloads, work, steps).make(choice);
-                    }
-                    if (!choice.top().equals(choice.digest())) {
-                        Files.writeString(work.resolve(INDEX), choice.top());
-                    }
-                });
-    }
-
-    /** The digest of the index that an image was pulled from; empty if there was none. */
-    private static String indexOf(Image image) throws IOException {
-        Path file = image.disk().resolveSibling(INDEX);
-        return Files.exists(file) ? Files.readString(file, StandardCharsets.ISO_8859_1) : "";
+        return changed(reference, () -> catalog.remove(reference.toString()));
     }
 }

@@ -1,31 +1,76 @@
 package io.queztl.guests.oci;
 
 import io.queztl.api.spec.Digest;
+import io.queztl.images.compress.CopyingInputStream;
+import io.queztl.images.compress.ParallelGzipOutputStream;
 import io.queztl.images.compress.ReadAheadInputStream;
-import io.queztl.images.tree.FileTree;
-import io.queztl.images.tree.TarReader;
+import io.queztl.images.disk.LayeredImage;
+import io.queztl.images.tree.LayerUnpacker;
+import io.queztl.images.tree.UnpackedLayer;
+import io.queztl.linux.DataMap;
 import io.queztl.vmm.boot.AnyCompression;
+import java.io.ByteArrayOutputStream;
 import java.io.EOFException;
-import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.security.DigestInputStream;
+import java.security.DigestOutputStream;
 import java.security.MessageDigest;
+import java.time.Instant;
+import java.util.Arrays;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.zip.ZipException;
 
 /**
- * A layer of an image: a tar archive (OCI image specification, "Layer Filesystem Changeset"). The
- * compression is detected from its contents, because media types are often wrong.
+ * The files of a layer: its blob, a tar archive (OCI image specification, "Layer Filesystem
+ * Changeset"), and the {@link UnpackedLayer} that disks refer to. The compression of a blob is
+ * detected from its contents, because media types are often wrong.
+ *
+ * <p>An unpacked file that is known to match its name is <i>sealed</i>: its modification time is a
+ * function of the name. Any write breaks the seal, and then the file is verified before its reuse.
  */
 final class LayerFile {
-    /** The maximum unpacked size of a layer, against decompression bombs. */
-    private static final long MAX_BYTES = 128L << 30;
+    static final String BLOB_SUFFIX = ".layer";
+
+    private static final int ID_DIGITS = 64;
+
+    /** The most that our gzip adds after a whole piece, if one byte follows that. */
+    private static final int GZIP_END_BYTES = 32;
 
     private LayerFile() {}
+
+    /** What is known of an archive once it is unpacked. */
+    record Unpacked(String diffId, long bytes) {}
+
+    /** Returns a layer's id as a part of disks. */
+    static String id(String diffId) {
+        int from = diffId.indexOf(':') + 1;
+        return diffId.substring(from, from + ID_DIGITS);
+    }
+
+    /** Returns where a folder has an unpacked layer. */
+    static Path unpacked(Path folder, String diffId) {
+        return LayeredImage.part(folder.resolve(ImageDisk.NAME), id(diffId));
+    }
+
+    /** Returns where a folder has a blob. */
+    static Path blob(Path folder, String digest) {
+        return folder.resolve(digest.replace(':', '-') + BLOB_SUFFIX);
+    }
+
+    /** Whether a file is named like an unpacked layer, or another part of an image's disk. */
+    static boolean isPart(Path file) {
+        return String.valueOf(file.getFileName()).matches("disk\\.layers\\.[0-9a-f]{64}");
+    }
+
+    private static String idOf(Path part) {
+        return part.toString().substring(part.toString().length() - ID_DIGITS);
+    }
 
     /** Whether a media type denotes a readable archive, or is unspecific. */
     static boolean isKnown(String mediaType) {
@@ -34,9 +79,7 @@ final class LayerFile {
                 || mediaType.matches(".*[./-]tar([.+-].*)?") && !mediaType.endsWith("encrypted");
     }
 
-    /**
-     * Returns {@code gzip} or {@code zstd}, the compressions that have a media type; else empty.
-     */
+    /** Returns a blob's {@link Layer#compression}. */
     static String compression(Path file) throws IOException {
         try (InputStream in = Files.newInputStream(file)) {
             String magic = HexFormat.of().formatHex(in.readNBytes(4));
@@ -44,124 +87,162 @@ final class LayerFile {
         }
     }
 
+    /** Whether a blob begins as {@link ParallelGzipOutputStream} would write its archive. */
+    static boolean isOwnGzip(Path blob) throws IOException {
+        byte[] start;
+        try (InputStream raw = Files.newInputStream(blob);
+                InputStream in = AnyCompression.open(raw)) {
+            start = in.readNBytes(ParallelGzipOutputStream.PIECE + 1);
+        }
+        ByteArrayOutputStream own = new ByteArrayOutputStream();
+        try (OutputStream out = new ParallelGzipOutputStream(own)) {
+            out.write(start);
+        }
+        boolean whole = start.length <= ParallelGzipOutputStream.PIECE;
+        int length = whole ? own.size() + 1 : own.size() - GZIP_END_BYTES;
+        try (InputStream in = Files.newInputStream(blob)) {
+            return Arrays.equals(
+                    in.readNBytes(length),
+                    Arrays.copyOf(own.toByteArray(), Math.min(length, own.size())));
+        }
+    }
+
     /** Fails if a layer cannot hold this many bytes. */
     static void checkSize(long bytes) throws IOException {
-        if (bytes < 0 || bytes > MAX_BYTES) {
+        if (bytes < 0 || bytes > UnpackedLayer.MAX_BYTES) {
             throw new IOException(
-                    "it unpacks to more than the limit of %d GiB".formatted(MAX_BYTES >> 30));
+                    "it unpacks to more than the limit of %d GiB"
+                            .formatted(UnpackedLayer.MAX_BYTES >> 30));
         }
     }
 
-    /** Writes the uncompressed archive. */
-    static void uncompress(Path file, OutputStream out) throws IOException {
-        try (InputStream raw = Files.newInputStream(file);
-                InputStream in = new Limited(AnyCompression.open(raw))) {
-            in.transferTo(out);
+    /** Returns the archive in a blob, which another CPU decompresses. It closes the blob. */
+    static InputStream uncompressed(InputStream blob) throws IOException {
+        try {
+            return new ReadAheadInputStream(AnyCompression.open(blob));
+        } catch (IOException e) {
+            blob.close();
+            throw e instanceof ZipException || e instanceof EOFException ? damaged(e) : e;
         }
     }
 
     /**
-     * Adds a layer's files to a tree.
+     * Unpacks an uncompressed archive to a new, sealed file.
      *
-     * @param digest the expected digest of the unpacked archive; empty if unknown
-     * @return the total size of its files
+     * @param diffId the expected digest; empty if unknown
      * @throws IOException if it is damaged or malicious
      */
-    static long apply(Path file, String digest, FileTree tree) throws IOException {
-        MessageDigest sum = Digest.start(digest);
-        long before = tree.spool().length();
-        tree.nextLayer();
-        try (InputStream raw = Files.newInputStream(file);
-                InputStream plain = new ReadAheadInputStream(AnyCompression.open(raw));
-                InputStream in = new DigestInputStream(new Limited(plain), sum)) {
-            TarReader.read(in, tree);
-            in.transferTo(OutputStream.nullOutputStream());
+    static Unpacked unpack(InputStream archive, String diffId, Path file) throws IOException {
+        MessageDigest sum = diffId.isEmpty() ? Digest.start() : Digest.start(diffId);
+        Path folder = file.resolveSibling(".").normalize();
+        DataMap written;
+        try {
+            written =
+                    LayerUnpacker.unpack(
+                            new DigestInputStream(
+                                    new CopyingInputStream(archive, new Counter()), sum),
+                            file,
+                            bytes -> DiskSpace.require(folder, bytes));
         } catch (ZipException | EOFException e) {
             throw damaged(e);
         }
-        if (!digest.isEmpty() && !Digest.end(sum).equals(digest)) {
+        String found = Digest.end(sum);
+        if (!diffId.isEmpty() && !found.equals(diffId)) {
             throw new IOException("its unpacked contents do not match their digest");
         }
-        return tree.spool().length() - before;
-    }
-
-    /**
-     * Adds the files of an uncompressed archive to a tree, and copies the whole archive.
-     *
-     * @throws IOException if it is damaged or malicious
-     */
-    static void applyAndCopy(InputStream archive, FileTree tree, OutputStream copy)
-            throws IOException {
-        InputStream in = new Tee(new Limited(archive), copy);
-        tree.nextLayer();
-        try {
-            TarReader.read(in, tree);
-            in.transferTo(OutputStream.nullOutputStream());
-        } catch (ZipException | EOFException e) {
-            throw damaged(e);
-        }
+        Files.setLastModifiedTime(file, seal(id(found)));
+        written.store(file);
+        return new Unpacked(found, bytes(file));
     }
 
     private static IOException damaged(IOException cause) {
         return new IOException("its compressed data is damaged", cause);
     }
 
-    /** Copies all that is read or skipped. */
-    private static final class Tee extends InputStream {
-        private final InputStream in;
-        private final OutputStream copy;
-
-        Tee(InputStream in, OutputStream copy) {
-            this.in = in;
-            this.copy = copy;
-        }
-
-        @Override
-        public int read() throws IOException {
-            byte[] one = new byte[1];
-            return readNBytes(one, 0, 1) == 0 ? -1 : one[0] & 0xff;
-        }
-
-        @Override
-        public int read(byte[] bytes, int start, int length) throws IOException {
-            int n = in.read(bytes, start, length);
-            copy.write(bytes, start, Math.max(n, 0));
-            return n;
+    /** Returns the total size of the files in an unpacked layer. */
+    static long bytes(Path file) throws IOException {
+        try (UnpackedLayer layer = UnpackedLayer.open(file)) {
+            return layer.bytes();
         }
     }
 
-    /** Fails once the size limit is exceeded. */
-    private static final class Limited extends FilterInputStream {
+    /**
+     * A time before 1979. It is the same on all nodes, so their copies can be linked, and it
+     * differs between layers, since digests are cached by inode, size and time.
+     */
+    private static FileTime seal(String id) {
+        return FileTime.from(
+                Instant.ofEpochSecond(Long.parseLong(id, 0, 7, 16), Long.parseLong(id, 7, 14, 16)));
+    }
+
+    /** Whether a {@linkplain #isPart part} is sealed. Not every file system has nanoseconds. */
+    static boolean isSealed(Path part) {
+        return part.toFile().lastModified() / 1000 == seal(idOf(part)).toInstant().getEpochSecond();
+    }
+
+    /** Whether a part is the layer that its name says. Only one without a seal is read. */
+    static boolean isSound(Path part) {
+        try {
+            long _ = bytes(part);
+            if (isSealed(part)) {
+                return true;
+            }
+            if (matchesName(part)) {
+                Files.setLastModifiedTime(part, seal(idOf(part)));
+                return true;
+            }
+        } catch (IOException e) {
+            // It is damaged.
+        }
+        return false;
+    }
+
+    /** Reads all of a part, and returns whether it is the layer that its name says. */
+    static boolean matchesName(Path part) throws IOException {
+        for (String kind : List.of("sha256:", "sha512:")) {
+            if (id(writeArchive(part, kind, OutputStream.nullOutputStream())).equals(idOf(part))) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Writes the archive of an unpacked layer, and returns its digest of the kind of another. */
+    static String writeArchive(Path part, String like, OutputStream out) throws IOException {
+        MessageDigest sum = Digest.start(like);
+        try (UnpackedLayer layer = UnpackedLayer.open(part)) {
+            layer.writeArchive(new Counter(new DigestOutputStream(out, sum)));
+        }
+        return Digest.end(sum);
+    }
+
+    /** Counts the bytes of an archive, and fails at the limit, against decompression bombs. */
+    static final class Counter extends OutputStream {
+        private final OutputStream out;
         private long total;
 
-        Limited(InputStream in) {
-            super(in);
+        Counter() {
+            this(nullOutputStream());
+        }
+
+        Counter(OutputStream out) {
+            this.out = out;
+        }
+
+        long total() {
+            return total;
         }
 
         @Override
-        public int read() throws IOException {
-            int b = super.read();
-            count(b < 0 ? 0 : 1);
-            return b;
+        public void write(int b) throws IOException {
+            write(new byte[] {(byte) b}, 0, 1);
         }
 
         @Override
-        public int read(byte[] bytes, int start, int length) throws IOException {
-            int n = super.read(bytes, start, length);
-            count(n);
-            return n;
-        }
-
-        @Override
-        public long skip(long n) throws IOException {
-            long skipped = super.skip(n);
-            count(skipped);
-            return skipped;
-        }
-
-        private void count(long n) throws IOException {
-            total += Math.max(n, 0);
+        public void write(byte[] bytes, int start, int length) throws IOException {
+            total += length;
             checkSize(total);
+            out.write(bytes, start, length);
         }
     }
 }

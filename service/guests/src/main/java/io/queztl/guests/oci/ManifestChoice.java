@@ -1,19 +1,18 @@
 package io.queztl.guests.oci;
 
 import io.queztl.api.spec.Digest;
+import io.queztl.api.spec.ImageConfig;
 import io.queztl.base.json.JsonObject;
 import io.queztl.guests.registry.ImageSource;
 import io.queztl.images.tree.FileTree;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the linux/amd64 manifest for a name. Indexes may contain nested indexes, images without a
+ * Finds the manifest of a platform for a name. Indexes may contain nested indexes, images without a
  * platform, attestations and other artifacts (OCI image specification, "Image Index").
  */
 public final class ManifestChoice {
@@ -40,7 +39,8 @@ public final class ManifestChoice {
         manifest = JsonObject.parseDocument(bytes);
     }
 
-    String digest() {
+    /** Returns the digest of the manifest. */
+    public String digest() {
         return digest;
     }
 
@@ -54,21 +54,28 @@ public final class ManifestChoice {
         return manifest;
     }
 
-    /** Writes the document as its source has it. */
-    Blob writeTo(Path file) throws IOException {
-        return new Blob(digest, bytes.length, Files.write(file, bytes));
+    /** Returns the document as its source has it. */
+    byte[] bytes() {
+        return bytes;
+    }
+
+    /** Finds the manifest for linux/amd64. */
+    public static ManifestChoice of(ImageSource source, String version) throws IOException {
+        return of(source, version, ImageConfig.PLATFORM);
     }
 
     /**
      * Finds the manifest.
      *
      * @param version a tag or a digest
+     * @param platform {@code OS/ARCHITECTURE[/VARIANT]}
      * @throws IOException if there is none
      */
-    public static ManifestChoice of(ImageSource source, String version) throws IOException {
+    public static ManifestChoice of(ImageSource source, String version, String platform)
+            throws IOException {
         byte[] bytes = source.manifest(version);
         String digest = Digest.isOne(version) ? version : Digest.of(bytes);
-        Search search = new Search(source);
+        Search search = new Search(source, platform);
         ManifestChoice found = search.in(new ManifestChoice(digest, bytes), MAX_DEPTH);
         if (found != null) {
             found.top = digest;
@@ -76,7 +83,8 @@ public final class ManifestChoice {
         }
         List<String> others = search.others.stream().distinct().limit(20).toList();
         throw new IOException(
-                "it is not available for linux/amd64"
+                "it is not available for "
+                        + platform
                         + (others.isEmpty() ? "" : ", only for " + String.join(", ", others)));
     }
 
@@ -85,8 +93,21 @@ public final class ManifestChoice {
         private final List<String> others = new ArrayList<>();
         private int tries;
 
-        Search(ImageSource source) {
+        private final String system;
+        private final String machine;
+
+        /** Those that are acceptable, the best first. */
+        private final List<String> variants;
+
+        Search(ImageSource source, String platform) {
             this.source = source;
+            String[] parts = platform.split("/", 3);
+            system = parts[0];
+            machine = parts.length > 1 ? parts[1] : "";
+            variants =
+                    parts.length > 2
+                            ? List.of(parts[2], "")
+                            : machine.equals("amd64") ? VARIANTS : List.of("", "v8", "v7");
         }
 
         @Nullable ManifestChoice in(ManifestChoice candidate, int depth) throws IOException {
@@ -97,7 +118,7 @@ public final class ManifestChoice {
             List<JsonObject> entries =
                     document.objects("manifests").stream()
                             .filter(entry -> rank(entry) >= 0)
-                            .sorted(Comparator.comparingInt(Search::rank))
+                            .sorted(Comparator.comparingInt(this::rank))
                             .toList();
             for (JsonObject each : document.objects("manifests")) {
                 if (rank(each) < 0 && !isNote(each)) {
@@ -106,12 +127,12 @@ public final class ManifestChoice {
             }
             for (JsonObject entry : entries) {
                 String next = entry.text("digest");
-                boolean sure = rank(entry) < VARIANTS.size();
+                boolean sure = rank(entry) < variants.size();
                 if (!Digest.isOne(next) || depth == 0 || !sure && ++tries > MAX_TRIES) {
                     continue;
                 }
                 ManifestChoice inner = new ManifestChoice(next, source.manifest(next));
-                if (sure || isIndex(inner.manifest) || isForThisMachine(inner.manifest)) {
+                if (sure || isIndex(inner.manifest) || isForPlatform(inner.manifest)) {
                     ManifestChoice found = in(inner, depth - 1);
                     if (found != null) {
                         return found;
@@ -133,18 +154,18 @@ public final class ManifestChoice {
         }
 
         /** Returns an entry's position in the search order; negative if it is unsuitable. */
-        private static int rank(JsonObject entry) {
+        private int rank(JsonObject entry) {
             JsonObject platform = entry.object("platform");
             if (isNote(entry)) {
                 return -1;
             }
             if (platform.names().isEmpty()) {
-                return VARIANTS.size();
+                return variants.size();
             }
             boolean right =
-                    platform.text("os").equals("linux")
-                            && platform.text("architecture").equals("amd64");
-            return right ? VARIANTS.indexOf(platform.text("variant")) : -1;
+                    platform.text("os").equals(system)
+                            && platform.text("architecture").equals(machine);
+            return right ? variants.indexOf(platform.text("variant")) : -1;
         }
 
         private static String shown(JsonObject platform) {
@@ -157,16 +178,16 @@ public final class ManifestChoice {
         }
 
         /** Reads the platform from the image's configuration, when the index does not state it. */
-        private boolean isForThisMachine(JsonObject manifest) throws IOException {
+        private boolean isForPlatform(JsonObject manifest) throws IOException {
             JsonObject descriptor = manifest.object("config");
             String config = descriptor.text("digest");
-            if (!Digest.isOne(config) || !ImageMaker.isImage(manifest)) {
+            if (!Digest.isOne(config) || !ImagePull.isImage(manifest)) {
                 return false;
             }
             JsonObject document = JsonObject.parseDocument(source.blob(config));
             others.add(shown(document));
-            return document.text("os").equals("linux")
-                    && document.text("architecture").equals("amd64");
+            return document.text("os").equals(system)
+                    && document.text("architecture").equals(machine);
         }
     }
 }

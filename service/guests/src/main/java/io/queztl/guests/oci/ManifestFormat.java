@@ -1,10 +1,9 @@
 package io.queztl.guests.oci;
 
+import io.queztl.api.spec.Digest;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.JsonObject;
-import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -43,19 +42,20 @@ enum ManifestFormat {
         return (docker ? DOCKER : OCI).manifestType;
     }
 
+    /** Returns how a manifest refers to a layer. */
+    Map<String, Object> descriptor(Layer layer) {
+        String compression = layer.compression();
+        String suffix = compression.isEmpty() ? "" : beforeCompression + compression;
+        return Blob.descriptor(layerType + suffix, layer.size(), layer.digest());
+    }
+
     /** Writes a manifest, which is the same for the same blobs. */
-    byte[] write(Blob config, List<Layer> layers) throws IOException {
-        List<Map<String, Object>> descriptors = new ArrayList<>();
-        for (Layer layer : layers) {
-            String compression = LayerFile.compression(layer.blob().file());
-            String suffix = compression.isEmpty() ? "" : beforeCompression + compression;
-            descriptors.add(layer.blob().descriptor(layerType + suffix));
-        }
+    byte[] write(byte[] config, List<Layer> layers) {
         Map<String, Object> document = new LinkedHashMap<>();
         document.put("schemaVersion", 2);
         document.put("mediaType", manifestType);
-        document.put("config", config.descriptor(configType));
-        document.put("layers", descriptors);
+        document.put("config", Blob.descriptor(configType, config.length, Digest.of(config)));
+        document.put("layers", layers.stream().map(this::descriptor).toList());
         return Json.write(document).getBytes(StandardCharsets.UTF_8);
     }
 }

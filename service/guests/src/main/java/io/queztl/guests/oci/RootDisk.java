@@ -10,8 +10,8 @@ import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
+import io.queztl.images.disk.LayeredImage;
 import io.queztl.images.ext4.Ext4Growth;
-import io.queztl.linux.DataMap;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.Reasons;
 import io.queztl.store.snapshot.RestoredState;
@@ -20,12 +20,11 @@ import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
-import java.nio.file.FileSystemException;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -38,7 +37,11 @@ public final class RootDisk {
     private static final String NEW = ".new-";
 
     private static final String OF_VM = "root.qcow2";
-    private static final String BASE = DerivedDisk.BASE;
+    private static final String BASE = ImageFiles.BASE;
+    private static final String LAYERED_BASE = BASE + LayeredImage.SUFFIX;
+
+    /** A VM of an image of version 1 that is an overlay begins with a copy of this link to that. */
+    private static final String OVERLAY = ImageFiles.OVERLAY;
 
     /** Where a qcow2 header has {@code backing_file_size}. */
     private static final int BACKING_NAME_LENGTH = 16;
@@ -47,7 +50,20 @@ public final class RootDisk {
 
     /** Returns the format of the disk of an image or a distribution. */
     public static ImageFormat formatOf(Path image) {
-        return DerivedDisk.is(image) ? ImageFormat.QCOW2 : ImageFormat.RAW;
+        return LayeredImage.isNamed(image)
+                ? ImageFormat.LAYERS
+                : image.endsWith(OVERLAY) ? ImageFormat.QCOW2 : ImageFormat.RAW;
+    }
+
+    /** Returns the configuration for reading the disk of an image or a distribution. */
+    public static DiskConfig config(Path image) {
+        return new DiskConfig(
+                image.toString(), formatOf(image), true, "", false, image.endsWith(OVERLAY), false);
+    }
+
+    /** Opens such a disk. */
+    public static DiskImage open(Path image) throws IOException {
+        return Images.open(image, formatOf(image), new ImageOptions(true, image.endsWith(OVERLAY)));
     }
 
     /**
@@ -77,22 +93,48 @@ public final class RootDisk {
     public static DiskConfig ofVm(
             Path image, ImageFormat format, @Nullable Path written, Path folder) {
         Path file = file(folder);
-        Path base = folder.resolve(BASE);
         try {
             if (!Files.exists(file)) {
-                Files.deleteIfExists(base);
-                link(DerivedDisk.base(image), base);
-                Files.deleteIfExists(folder.resolve(DerivedDisk.OVERLAY));
-                if (DerivedDisk.is(image)) {
-                    BuildDisks.link(image, folder.resolve(DerivedDisk.OVERLAY));
-                }
+                linkImage(image, folder);
                 createOverBase(
-                        written == null && DerivedDisk.is(image) ? image : written, format, folder);
+                        written == null && image.endsWith(OVERLAY) ? image : written,
+                        format,
+                        folder);
             }
         } catch (IOException e) {
             throw failed(file, e);
         }
         return new DiskConfig(file.toString(), ImageFormat.QCOW2, false, "", false, true, false);
+    }
+
+    /** Hard-links an image, so that it survives the image's deletion or replacement. */
+    private static void linkImage(Path image, Path folder) throws IOException {
+        if (isOf(image, folder)) {
+            return;
+        }
+        for (Path file : imageFiles(folder)) {
+            Files.deleteIfExists(file);
+        }
+        if (image.endsWith(OVERLAY)) {
+            ImageDisk.link(image.resolveSibling(BASE), folder.resolve(BASE));
+            ImageDisk.link(image, folder.resolve(OVERLAY));
+        } else {
+            ImageDisk.link(
+                    image, folder.resolve(LayeredImage.isNamed(image) ? LAYERED_BASE : BASE));
+        }
+    }
+
+    /** Returns a VM's links to its image, each before those that it needs. */
+    private static List<Path> imageFiles(Path folder) throws IOException {
+        List<Path> files = new ArrayList<>(List.of(folder.resolve(OVERLAY)));
+        ImageFolder.entries(folder).stream()
+                .filter(file -> {
+                    String name = String.valueOf(file.getFileName());
+                    return name.startsWith(BASE) || name.startsWith("." + BASE);
+                })
+                .sorted()
+                .forEach(files::add);
+        return files;
     }
 
     /**
@@ -103,12 +145,12 @@ public final class RootDisk {
         Path part = folder.resolve(".root");
         Files.deleteIfExists(part);
         if (written == null) {
-            Images.createOverlay(part, folder.resolve(BASE), format);
+            Images.createOverlay(part, backing(folder), format);
         } else {
             Files.copy(written, part);
         }
         // A relative backing name works in any folder: see 'share'.
-        Images.rebase(part, BASE);
+        Images.rebase(part, String.valueOf(backing(folder).getFileName()));
         Images.record(part, ImageFormat.QCOW2);
         DurableFiles.sync(part);
         Images.place(part, file(folder));
@@ -116,9 +158,10 @@ public final class RootDisk {
 
     /** Gives a VM its unwritten disk back, if a start has failed after {@link #leaveUnnamed}. */
     public static void renew(Path folder) throws IOException {
-        if (!hasDisk(folder) && Files.exists(folder.resolve(BASE))) {
-            Path overlay = folder.resolve(DerivedDisk.OVERLAY);
-            createOverBase(Files.exists(overlay) ? overlay : null, ImageFormat.RAW, folder);
+        if (!hasDisk(folder) && Files.exists(backing(folder))) {
+            Path overlay = folder.resolve(OVERLAY);
+            createOverBase(
+                    Files.exists(overlay) ? overlay : null, formatOf(backing(folder)), folder);
         }
     }
 
@@ -166,8 +209,8 @@ public final class RootDisk {
 
     /** A VM's link to the disk of its image. */
     private static Path image(Path folder) {
-        Path overlay = folder.resolve(DerivedDisk.OVERLAY);
-        return Files.exists(overlay) ? overlay : folder.resolve(BASE);
+        Path overlay = folder.resolve(OVERLAY);
+        return Files.exists(overlay) ? overlay : backing(folder);
     }
 
     /**
@@ -177,13 +220,7 @@ public final class RootDisk {
      * @param from the folder passed to {@link #ofVm}; on the same file system
      */
     public static void share(Path from, Path to) throws IOException {
-        if (!Files.exists(to.resolve(BASE))) {
-            Files.createLink(to.resolve(BASE), from.resolve(BASE));
-            DataMap.copy(from.resolve(BASE), to.resolve(BASE));
-            if (DerivedDisk.is(image(from))) {
-                Files.createLink(to.resolve(DerivedDisk.OVERLAY), image(from));
-            }
-        }
+        linkImage(image(from), to);
         Path part = to.resolve(".root");
         Files.deleteIfExists(part);
         Files.createLink(part, from.resolve(OF_VM));
@@ -211,38 +248,49 @@ public final class RootDisk {
 
     /** Deletes the files of a VM whose root disk has moved to Ceph. */
     public static void delete(Path folder) throws IOException {
-        for (Path file :
-                List.of(
-                        folder.resolve(OF_VM),
-                        file(folder),
-                        folder.resolve(DerivedDisk.OVERLAY),
-                        folder.resolve(BASE),
-                        DataMap.beside(folder.resolve(BASE)))) {
+        DurableFiles.delete(folder.resolve(OF_VM));
+        DurableFiles.delete(file(folder));
+        for (Path file : imageFiles(folder)) {
             DurableFiles.delete(file);
         }
     }
 
     /** Describes obvious damage to the files of {@link #ofVm}; null if there is none. */
     public static @Nullable String damage(Path folder) {
-        for (String name : List.of(OF_VM, BASE)) {
+        for (String name : List.of(OF_VM, BASE, LAYERED_BASE)) {
             File file = folder.resolve(name).toFile();
             if (hasDisk(folder) && file.exists() && (!file.isFile() || file.length() == 0)) {
                 return name + " is empty or not a file";
             }
         }
-        return Files.exists(folder.resolve(BASE)) || !hasDisk(folder) || !isOverBase(folder)
-                ? null
-                : BASE + " is missing";
+        Path base = backing(folder);
+        if (!hasDisk(folder)) {
+            return null;
+        }
+        if (!Files.exists(base)) {
+            return baseName(folder) instanceof String name ? name + " is missing" : null;
+        }
+        try {
+            List<String> _ = LayeredImage.isNamed(base) ? LayeredImage.parts(base) : List.of();
+            return null;
+        } catch (IOException e) {
+            return Reasons.of(e);
+        }
     }
 
-    /** The disk of a build step has its backing file elsewhere. */
-    private static boolean isOverBase(Path folder) {
+    /** Returns null for the disk of a build step, which has its backing file elsewhere. */
+    private static @Nullable String baseName(Path folder) {
         try (InputStream in = Files.newInputStream(file(folder))) {
             ByteBuffer header = ByteBuffer.wrap(in.readNBytes(BACKING_NAME_LENGTH + Integer.BYTES));
-            return header.limit() < BACKING_NAME_LENGTH + Integer.BYTES
-                    || header.getInt(BACKING_NAME_LENGTH) == BASE.length();
+            int length =
+                    header.limit() < BACKING_NAME_LENGTH + Integer.BYTES
+                            ? BASE.length()
+                            : header.getInt(BACKING_NAME_LENGTH);
+            return length == BASE.length()
+                    ? BASE
+                    : length == LAYERED_BASE.length() ? LAYERED_BASE : null;
         } catch (IOException e) {
-            return false;
+            return null;
         }
     }
 
@@ -254,29 +302,13 @@ public final class RootDisk {
 
     /** Returns the image that the disk of {@link #ofVm} began as. */
     public static DiskConfig first(Path folder) {
-        Path image = image(folder);
-        return new DiskConfig(
-                image.toString(), formatOf(image), true, "", false, DerivedDisk.is(image), false);
+        return config(image(folder));
     }
 
-    /** Returns the raw backing file of the disk that {@link #ofVm} created. */
+    /** Returns the backing file of the disk that {@link #ofVm} created, raw or layered. */
     public static Path backing(Path folder) {
-        return folder.resolve(BASE);
-    }
-
-    /** Hard-links an image, so that it survives the image's deletion or replacement. */
-    static void link(Path image, Path name) throws IOException {
-        try {
-            Files.createLink(name, image);
-            DataMap.copy(image, name);
-        } catch (NoSuchFileException e) {
-            throw e;
-        } catch (UnsupportedOperationException | FileSystemException e) {
-            // On another file system, make a sparse copy.
-            try (DiskImage from = Images.open(image, ImageFormat.RAW, ImageOptions.READ_ONLY)) {
-                DiskCopy.toRaw(from, name);
-            }
-        }
+        Path layered = folder.resolve(LAYERED_BASE);
+        return Files.exists(layered) ? layered : folder.resolve(BASE);
     }
 
     /**

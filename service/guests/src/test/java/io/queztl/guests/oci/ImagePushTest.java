@@ -9,12 +9,12 @@ import io.queztl.base.CommandException;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.guests.registry.RetryPolicy;
-import io.queztl.images.disk.ImageFormat;
-import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
@@ -108,10 +108,7 @@ class ImagePushTest {
         assertThat(pulled.digest()).isEqualTo(pushed.digest());
         assertThat(pulled.config().words(List.of())).containsExactly("/bin/x");
         assertThat(pulled.bytes()).isEqualTo(image.bytes());
-        String disk = pulled.disk().toString();
-        try (DiskFolder files =
-                DiskFolder.open(
-                        new DiskConfig(disk, ImageFormat.RAW, true, "", false, false, false))) {
+        try (DiskFolder files = DiskFolder.open(pulled.diskConfig())) {
             assertThat(Objects.requireNonNull(files.find("/bin/x")).attributes())
                     .containsExactlyEntriesOf(ATTRIBUTES);
         }
@@ -145,8 +142,11 @@ class ImagePushTest {
 
     @Test
     void damagedLayer_isNotSent() throws Exception {
-        Blob layer = Objects.requireNonNull(store.blobs(image)).layers().getFirst().blob();
-        Files.write(layer.file(), new byte[(int) layer.size()]);
+        String diffId = Objects.requireNonNull(store.layers(image)).getFirst().diffId();
+        Path layer = LayerFile.unpacked(image.disk().getParent(), diffId);
+        FileTime seal = Files.getLastModifiedTime(layer);
+        Files.write(layer, new byte[1], StandardOpenOption.WRITE);
+        Files.setLastModifiedTime(layer, seal);
         assertThatThrownBy(() -> push("app")).hasMessageContaining("is damaged; remove the image");
         assertThat(parts()).isZero();
     }

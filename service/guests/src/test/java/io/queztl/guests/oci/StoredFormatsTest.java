@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * What users have stored opens: {@code stored-1.zip} has an image and a kept disk as commit c127351
  * wrote them (docs/formats), and {@code stored-layers-1.zip} a built image with its layers; {@code
- * stored-derived-1.zip} has one with a {@link DerivedDisk}. Entries are {@code PATH@SIZE@OFFSET}, a
+ * stored-derived-1.zip} has one whose disk is an overlay. Entries are {@code PATH@SIZE@OFFSET}, a
  * piece of a file each, for most of the disks is holes.
  */
 class StoredFormatsTest {
@@ -80,15 +80,14 @@ class StoredFormatsTest {
     @Test
     void imageWithoutLayers_isExportedAsOne() throws IOException {
         ImageStore store = new ImageStore(new CacheFolder(folder), new Home(Map.of()), line -> {});
-        try (ImagePacker packer = store.packer()) {
-            ImageBlobs blobs = packer.export(store.list().getFirst());
+        try (ImageWork work = store.work()) {
+            ImageBlobs blobs = work.export(store.list().getFirst());
             ImageStore.Image loaded =
                     store.make(
                             Files.readAllBytes(blobs.config().file()),
-                            List.of(blobs.layers().getFirst().blob().file()),
+                            List.of(blobs.layers().getFirst().file()),
                             ImageReference.parse("copy"));
-            try (DiskImage disk =
-                    Images.open(loaded.disk(), ImageFormat.RAW, ImageOptions.READ_ONLY)) {
+            try (DiskImage disk = RootDisk.open(loaded.disk())) {
                 assertKept(disk);
             }
         }
@@ -98,25 +97,30 @@ class StoredFormatsTest {
     void imageWithLayers_keepsItsDigests() throws IOException {
         unpack("stored-layers-1.zip");
         ImageStore store = new ImageStore(new CacheFolder(folder), new Home(Map.of()), line -> {});
-        ImageBlobs blobs =
-                Objects.requireNonNull(store.blobs(store.stored(ImageReference.parse("app:1"))));
-        assertThat(blobs.manifest().digest()).startsWith("sha256:ade08d72d8fe");
-        assertThat(blobs.layers()).extracting(Layer::bytes).containsExactly(20L, 20L);
-        assertThat(blobs.all()).allMatch(Blob::isIntact);
+        ImageStore.Image image = store.stored(ImageReference.parse("app:1"));
+        assertThat(store.layers(image)).extracting(Layer::bytes).containsExactly(20L, 20L);
+        try (ImageWork work = store.work()) {
+            ImageBlobs blobs = work.export(image);
+            assertThat(blobs.manifest().digest()).startsWith("sha256:ade08d72d8fe");
+            assertThat(blobs.all()).allMatch(Blob::isIntact);
+            // As the base of a build.
+            assertThat(work.layers(image)).isEqualTo(store.layers(image));
+            try (DiskImage disk = RootDisk.open(work.disk(work.layers(image)))) {
+                assertKept(disk);
+            }
+        }
     }
 
     @Test
-    void derivedImage_opens_andGivesARawDisk() throws IOException {
+    void derivedImage_opens_andGivesAPlainDisk() throws IOException {
         unpack("stored-derived-1.zip");
         ImageStore store = new ImageStore(new CacheFolder(folder), new Home(Map.of()), line -> {});
         ImageStore.Image image = store.stored(ImageReference.parse("derived:1"));
-        try (DiskImage overlay = DerivedDisk.open(image.diskConfig());
-                DiskImage raw =
-                        Images.open(
-                                store.rawDisk(image), ImageFormat.RAW, ImageOptions.READ_ONLY)) {
+        try (DiskImage overlay = RootDisk.open(image.disk());
+                DiskImage plain = RootDisk.open(store.plainDisk(image))) {
             assertThat(overlay.format()).isEqualTo(ImageFormat.QCOW2);
             assertKept(overlay);
-            assertKept(raw);
+            assertKept(plain);
         }
     }
 

@@ -171,7 +171,7 @@ final class CacheItems {
                                         "layers",
                                         List.of(layers),
                                         null,
-                                        () -> discard(layers, "images"))));
+                                        () -> discard(layers, "pulls"))));
         Path data = DataFolder.of(home);
         addAbandoned(items, root, ".debian-");
         addAbandoned(items, root.resolve("runs"), "run-");

@@ -24,7 +24,6 @@ import io.queztl.guests.stock.StockGuest;
 import io.queztl.guests.stock.StockModules;
 import io.queztl.images.disk.Ceph;
 import io.queztl.images.disk.DiskImage;
-import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
 import io.queztl.images.disk.RbdName;
@@ -252,14 +251,11 @@ public final class ImageGuest {
             return root;
         }
         String persist = image.persist();
+        Path base = persist == null ? pulled.disk() : store(home, progress).plainDisk(pulled);
         DiskConfig disk =
                 persist == null
-                        ? files.rootDisk(pulled.disk())
-                        : RootDisk.persistent(
-                                store(home, progress).rawDisk(pulled),
-                                ImageFormat.RAW,
-                                persist,
-                                home);
+                        ? files.rootDisk(base)
+                        : RootDisk.persistent(base, RootDisk.formatOf(base), persist, home);
         if (spec.maximum().elastic() instanceof VmSpec.Elastic elastic) {
             RootDisk.grow(disk, elastic.diskBytes());
         }

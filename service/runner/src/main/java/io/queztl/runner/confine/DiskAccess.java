@@ -57,7 +57,9 @@ final class DiskAccess {
                 if (folder != null && file.startsWith(folder)) {
                     requireOwn(file, backing, folder);
                 }
-                rules.allow(READ, backing).allowName(READ, DataMap.beside(backing), "");
+                for (Path each : ImageAccess.withParts(backing)) {
+                    rules.allow(READ, each).allowName(READ, DataMap.beside(each), "");
+                }
             }
         }
     }

@@ -82,7 +82,7 @@ final class SourceDisks {
         return new Disk(
                 disk.config().overlaid(RootDisk.existing(folder).location()),
                 RootDisk.backing(folder),
-                ImageFormat.RAW,
+                RootDisk.formatOf(RootDisk.backing(folder)),
                 false);
     }
 

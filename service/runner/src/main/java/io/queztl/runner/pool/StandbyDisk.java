@@ -5,6 +5,7 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.ShutdownHook;
+import io.queztl.guests.oci.ImageMetadata;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.oci.RootDisk;
 import io.queztl.linux.Reasons;
@@ -44,7 +45,10 @@ final class StandbyDisk implements AutoCloseable {
         return id == null
                 || other != null
                         && other.run() == null
-                        && RootDisk.sameImage(vm.folder(), other.folder());
+                        && RootDisk.sameImage(vm.folder(), other.folder())
+                        && ImageMetadata.fits(
+                                other.folder(),
+                                ImageMetadata.digest(ImageMetadata.ofVm(vm.folder())));
     }
 
     /** Gives the disk to a stored VM that this process has locked. */

@@ -11,6 +11,7 @@ import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.ByteText;
 import io.queztl.base.process.QueztlProgram;
+import io.queztl.guests.oci.ImageMetadata;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.oci.RootDisk;
 import io.queztl.guests.stock.ShareScript;
@@ -50,6 +51,8 @@ public final class EntrypointCache implements VmSource {
 
     /** All mount points go into one argument of the guest's shell. */
     private static final int LONGEST_PATH = 255;
+
+    private static final long SMALL_IMAGE_BYTES = 32 << 20;
 
     @Override
     public @Nullable BuiltVm open(StartContext context) throws IOException, InterruptedException {
@@ -176,7 +179,7 @@ public final class EntrypointCache implements VmSource {
 
     /** Many built images run only once, so their guests are cached from the second run on. */
     static boolean isBuilt(ImageStore.Image stored) {
-        return stored.diskConfig().overlay();
+        return stored.built() && stored.bytes() > SMALL_IMAGE_BYTES;
     }
 
     private static boolean isStandbyFork() {
@@ -235,8 +238,11 @@ public final class EntrypointCache implements VmSource {
             return true;
         }
         try {
-            Path disk = ImageGuest.stored(home, image).disk();
-            return vm.run() == null && RootDisk.isOf(disk, vm.folder());
+            ImageStore.Image stored = ImageGuest.stored(home, image);
+            // Images that differ only in their configuration have one disk.
+            return vm.run() == null
+                    && RootDisk.isOf(stored.disk(), vm.folder())
+                    && ImageMetadata.fits(vm.folder(), stored.digest());
         } catch (CommandException e) {
             // The image was deleted; the VM has its own link to the disk.
             return false;

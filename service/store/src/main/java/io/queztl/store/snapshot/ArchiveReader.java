@@ -26,7 +26,7 @@ final class ArchiveReader {
 
     /** The names that the files of a snapshot can have; none contains a folder. */
     private static final String NAMES =
-            "snapshot\\.json|state|gpu|memory(\\.\\d)?|power-on(\\.memory)?|disk\\d{1,4}(\\.base\\.raw|(\\.base|\\.\\d)?\\.qcow2)";
+            "snapshot\\.json|state|gpu|memory(\\.\\d)?|power-on(\\.memory)?|disk\\d{1,4}(\\.base\\.(raw|layers(\\.[0-9a-f]{64})?)|(\\.base|\\.\\d)?\\.qcow2)";
 
     private static final int MAX_EXTENDED = 1 << 12;
     private static final int MAX_PIECES = 1 << 20;

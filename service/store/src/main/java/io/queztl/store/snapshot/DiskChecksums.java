@@ -61,7 +61,7 @@ public final class DiskChecksums {
     private static List<String> names(Path folder) throws IOException {
         try (var files = Files.list(folder)) {
             return files.map(file -> String.valueOf(file.getFileName()))
-                    .filter(name -> name.matches("disk\\d+\\..*(raw|qcow2)"))
+                    .filter(name -> name.matches("disk\\d+\\..*(raw|qcow2|layers.*)"))
                     .sorted()
                     .toList();
         }

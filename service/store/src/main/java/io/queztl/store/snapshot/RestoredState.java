@@ -22,7 +22,6 @@ import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
-import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -190,7 +189,7 @@ public final class RestoredState {
         try (DirectoryStream<Path> files = Files.newDirectoryStream(snapshot)) {
             for (Path file : files) {
                 if (!DataMap.isMap(file)) {
-                    link(file, links.resolve(file.getFileName()));
+                    SparseCopy.linkOrCopy(file, links.resolve(file.getFileName()));
                 }
             }
         } catch (NoSuchFileException e) {
@@ -222,19 +221,6 @@ public final class RestoredState {
                     e);
         }
         VmFile.write(target.resolve(RESUME), resume);
-    }
-
-    private static void link(Path file, Path name) throws IOException {
-        try {
-            Files.createLink(name, file);
-            DataMap.copy(file, name);
-        } catch (NoSuchFileException e) {
-            throw e;
-        } catch (UnsupportedOperationException | FileSystemException e) {
-            // Another file system, or one without hard links. The copy keeps the time, since a
-            // base that is younger than its overlay counts as modified.
-            SparseCopy.copyFile(file, name);
-        }
     }
 
     /** Returns whether the next start completes a rollback. */

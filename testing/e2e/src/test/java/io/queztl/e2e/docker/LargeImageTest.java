@@ -7,11 +7,15 @@ import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.guests.oci.ImageStore;
+import io.queztl.images.disk.ImageAccess;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Images that share the disk of the image that they were built from. */
+/** Images that share the layers of the image that they were built from. */
 class LargeImageTest extends DockerFixture {
     private static final String LOOK =
             "cd /d; busybox find . -type f | busybox sort | busybox xargs busybox grep .; busybox stat -c %h other/link";
@@ -30,12 +34,20 @@ class LargeImageTest extends DockerFixture {
         assertThat(result.status()).as(result.toString()).isZero();
     }
 
-    private Path baseOf(String name) {
+    /** The files of an image's disk, by their identities on the host. */
+    private List<Object> filesOf(String name) throws IOException {
         Home home = home();
-        return new ImageStore(CacheFolder.of(home), home, _ -> {})
-                .stored(ImageReference.parse(name))
-                .disk()
-                .resolveSibling("base");
+        Path disk =
+                new ImageStore(CacheFolder.of(home), home, _ -> {})
+                        .stored(ImageReference.parse(name))
+                        .disk();
+        List<Object> inodes = new ArrayList<>();
+        for (Path file : ImageAccess.withParts(disk)) {
+            if (Files.size(file) > 1 << 20) {
+                inodes.add(Files.getAttribute(file, "unix:ino"));
+            }
+        }
+        return inodes;
     }
 
     @Test
@@ -48,14 +60,18 @@ class LargeImageTest extends DockerFixture {
                 "changed",
                 "large",
                 "cd /d; echo new 1<>deep/er/same; busybox touch -t 200101010000 deep/er/same; busybox rm gone; busybox mv first moved");
-        assertThat(Files.isSameFile(baseOf("large"), baseOf("changed"))).isTrue();
+        assertThat(filesOf("changed")).isNotEmpty().hasSameElementsAs(filesOf("large"));
         // The guest is booted, cached, and restored.
         for (int run = 0; run < 3; run++) {
             assertThat(done("run", "--rm", "changed", "sh", "-c", LOOK)).isEqualTo(FILES);
         }
 
         done("create", "--name=early", "large", "cat", "/d/gone");
+        String first = done("inspect", "-f", "{{.Id}}", "large").strip();
         done("tag", "changed", "large");
+        assertThat(done("ps", "-a", "--no-trunc", "--format={{.Image}}", "--filter=name=early"))
+                .isEqualTo(first + "\n");
+        assertThat(done("images", "-q", "--no-trunc", "--filter=dangling=true")).contains(first);
         assertThat(done("start", "-a", "early")).isEqualTo("x\n");
 
         done("run", "-d", "--name=box", "changed", "sleep", "1000");
@@ -65,14 +81,12 @@ class LargeImageTest extends DockerFixture {
         own.done("migrate", "box");
         assertThat(done("exec", "box", "sh", "-c", LOOK)).isEqualTo(FILES);
         done("rm", "-f", "box", "early");
-        done("rmi", "large", "changed");
+        done("rmi", "large", "changed", first);
 
         String all = LOOK + "; cat /note";
         assertThat(own.done("run", "committed", "sh", "-c", all)).isEqualTo(FILES + "note\n");
-        // A smaller disk is unpacked from the layers.
         assertThat(done("run", "--rm", "--storage-opt=size=1G", "committed", "sh", "-c", all))
                 .isEqualTo(FILES + "note\n");
-        assertThat(baseOf("committed").resolveSibling("disk.raw")).exists();
         done("rmi", "committed");
     }
 }

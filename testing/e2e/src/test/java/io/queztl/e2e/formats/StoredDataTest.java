@@ -15,11 +15,11 @@ import io.queztl.e2e.support.Tool;
 import io.queztl.guests.distro.Distro;
 import io.queztl.guests.distro.DistroImage;
 import io.queztl.guests.kernel.KernelStore;
-import io.queztl.guests.oci.Blob;
 import io.queztl.guests.oci.BuildDisks;
 import io.queztl.guests.oci.CacheDisks;
 import io.queztl.guests.oci.ImageBlobs;
 import io.queztl.guests.oci.ImageStore;
+import io.queztl.guests.oci.ImageWork;
 import io.queztl.guests.oci.StepStore;
 import io.queztl.store.vm.AsideStore;
 import io.queztl.store.vm.PendingFiles;
@@ -116,11 +116,11 @@ class StoredDataTest {
     void build_keepsItsLayersStepsAndCacheMount() throws Exception {
         CacheFolder cache = CacheFolder.of(home());
         ImageStore images = new ImageStore(cache, home(), _ -> {});
-        ImageBlobs blobs =
-                requireNonNull(images.blobs(images.stored(ImageReference.parse("built:1"))));
-        assertThat(blobs.layers()).hasSize(2);
-        for (Blob blob : blobs.all()) {
-            blob.verify();
+        ImageStore.Image built = images.stored(ImageReference.parse("built:1"));
+        try (ImageWork work = images.work()) {
+            ImageBlobs blobs = work.export(built);
+            assertThat(blobs.layers()).hasSize(2);
+            assertThat(blobs.manifest().digest()).isEqualTo(built.digest());
         }
 
         StepStore steps = new StepStore(cache);

@@ -175,7 +175,7 @@ class PowerCutTest extends OwnFoldersFixture {
                         CacheFolder.of(new Home(environment)), new Home(environment), line -> {});
         assertThat(images.damaged()).isEmpty();
         for (ImageStore.Image image : images.list()) {
-            assertBusybox(image.disk().toString(), ImageFormat.RAW);
+            assertBusybox(image.disk().toString(), image.diskConfig().format());
             found.add("IMAGE " + image.reference().replaceAll(".*/|:latest", ""));
         }
         for (VolumeInfo volume : VolumeStore.of(new Home(environment)).list()) {

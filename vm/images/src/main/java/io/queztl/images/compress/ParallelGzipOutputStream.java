@@ -18,7 +18,8 @@ import java.util.zip.Deflater;
  * depends on the data only, not on the CPUs or the lengths of the writes.
  */
 public final class ParallelGzipOutputStream extends OutputStream {
-    static final int PIECE = 1 << 20;
+    /** The size of a piece. */
+    public static final int PIECE = 1 << 20;
 
     /** Deflate, without a name, a date or an operating system. */
     private static final byte[] HEADER = {0x1f, (byte) 0x8b, 8, 0, 0, 0, 0, 0, 0, (byte) 0xff};

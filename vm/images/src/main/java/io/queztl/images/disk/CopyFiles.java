@@ -7,6 +7,7 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,6 +51,10 @@ final class CopyFiles {
             return new CopyFiles(file, null, ImageFormat.RAW, false);
         }
         DiskImage lowest = source instanceof Qcow2Image q ? q.lowest() : source;
+        if (lowest instanceof LayeredImage layered) {
+            Path link = base(file, ImageFormat.LAYERS);
+            return new CopyFiles(file, link(layered, link) ? link : null, ImageFormat.LAYERS, true);
+        }
         ImageFile content =
                 switch (lowest) {
                     case RawImage raw -> raw.file();
@@ -62,6 +67,18 @@ final class CopyFiles {
         CopyFiles files = new CopyFiles(file, linked ? link : null, format, true);
         files.content = !linked && lowest == source && canShare(content, link) ? content : null;
         return files;
+    }
+
+    /** Links all files of a disk, or none. */
+    private static boolean link(LayeredImage disk, Path name) {
+        List<Path> names = disk.names(name);
+        for (int i = 0; i < names.size(); i++) {
+            if (!disk.file(i).link(names.get(i))) {
+                delete(names.subList(0, i));
+                return false;
+            }
+        }
+        return true;
     }
 
     /**
@@ -139,17 +156,25 @@ final class CopyFiles {
 
     /** The copy is whole: what {@link #check} compares is right, even if the clock was not. */
     void complete() throws IOException {
-        if (base != null && changed(base, file)) {
-            Files.setLastModifiedTime(file, Files.getLastModifiedTime(base));
+        for (Path each : base == null ? List.<Path>of() : ImageAccess.withParts(base)) {
+            if (changed(each, file)) {
+                Files.setLastModifiedTime(file, Files.getLastModifiedTime(each));
+            }
         }
     }
 
     void delete() {
+        delete(List.of(file));
+        if (base != null && ownBase) {
+            delete(ImageAccess.withParts(base));
+        }
+    }
+
+    private static void delete(List<Path> files) {
         try {
-            Files.deleteIfExists(file);
-            if (base != null && ownBase) {
-                Files.deleteIfExists(base);
-                Files.deleteIfExists(DataMap.beside(base));
+            for (Path each : files) {
+                Files.deleteIfExists(each);
+                Files.deleteIfExists(DataMap.beside(each));
             }
         } catch (IOException e) {
             // The folder's creator deletes any files left in it.
@@ -175,17 +200,26 @@ final class CopyFiles {
                 throw Qcow2Header.bad(
                         copy, "its backing file '%s' is not in the same folder".formatted(name));
             }
-            if (changed(base, copy)
-                    && !Integer.valueOf(1).equals(Files.getAttribute(base, "unix:nlink"))) {
-                throw new ImageException(
-                        "the backing file of %s has been modified".formatted(copy));
+            ImageFormat format = ImageFormat.ofBacking(header.backingFormat());
+            checkUnchanged(base, copy);
+            if (format == ImageFormat.LAYERS) {
+                for (String id : LayeredImage.parts(base)) {
+                    checkUnchanged(LayeredImage.part(base, id), copy);
+                }
             }
-            if ("raw".equals(header.backingFormat())) {
+            if (format == ImageFormat.RAW || format == ImageFormat.LAYERS) {
                 return;
             }
             copy = base;
         }
         throw Qcow2Header.bad(file, "its chain of backing files is too long");
+    }
+
+    private static void checkUnchanged(Path base, Path copy) throws IOException {
+        if (changed(base, copy)
+                && !Integer.valueOf(1).equals(Files.getAttribute(base, "unix:nlink"))) {
+            throw new ImageException("the backing file of %s has been modified".formatted(copy));
+        }
     }
 
     private static Qcow2Header header(Path file) throws IOException {

@@ -97,6 +97,19 @@ public final class ImageAccess {
         return chain;
     }
 
+    /** Returns a backing file, followed by its parts if it is named like a layered disk. */
+    public static List<Path> withParts(Path file) {
+        List<Path> all = new ArrayList<>(List.of(file));
+        if (LayeredImage.isNamed(file)) {
+            try {
+                LayeredImage.parts(file).forEach(id -> all.add(LayeredImage.part(file, id)));
+            } catch (IOException e) {
+                // Opening the disk reports it.
+            }
+        }
+        return all;
+    }
+
     private static @Nullable Path backing(Path image) {
         try (RandomAccessFile file = new RandomAccessFile(image.toFile(), "r")) {
             long magicAndVersion = file.readLong();

@@ -272,6 +272,11 @@ final class ImageFile implements Closeable {
         return done;
     }
 
+    /** The length that a regular file is known to have, without asking the host. */
+    long knownLength() {
+        return shared.extent.get();
+    }
+
     /** Bytes; those of the device for a block device. */
     long length() throws IOException {
         long n = shared.channel.size();
@@ -310,7 +315,7 @@ final class ImageFile implements Closeable {
         if (host == null || !target.memory().isNative()) {
             long at = offset;
             for (int i = 0; i < target.count(); i++) {
-                readByChannel(at, target.piece(i));
+                readByCopy(at, target.piece(i));
                 at += target.length(i);
             }
             return;
@@ -456,24 +461,39 @@ final class ImageFile implements Closeable {
         if (target.isNative()) {
             read(offset, ScatterList.of(target));
         } else {
-            readByChannel(offset, target);
+            readByCopy(offset, target);
         }
     }
 
-    private void readByChannel(long offset, MemorySegment target) throws IOException {
+    private void readByCopy(long offset, MemorySegment target) throws IOException {
         long n = target.byteSize();
         for (long done = 0; done < n; done += CHUNK) {
             MemorySegment part = target.asSlice(done, Math.min(CHUNK, n - done));
             ByteBuffer buffer = part.asByteBuffer();
             while (buffer.hasRemaining()) {
                 long known = known();
-                int got = shared.channel.read(buffer, offset + done + buffer.position());
+                int got = readSome(buffer, offset + done + buffer.position());
                 if (got < 0) {
                     checkEnd(offset + done + buffer.position(), known);
                     part.asSlice(buffer.position()).fill((byte) 0);
                     break;
                 }
             }
+        }
+    }
+
+    /** An interrupt would close the channel for all readers of the file in this process. */
+    private int readSome(ByteBuffer buffer, long offset) throws IOException {
+        HostFile host = shared.host;
+        if (host == null) {
+            return shared.channel.read(buffer, offset);
+        }
+        try {
+            int got = (int) host.readCopy(offset, MemorySegment.ofBuffer(buffer));
+            buffer.position(buffer.position() + got);
+            return got == 0 ? -1 : got;
+        } catch (LinuxException e) {
+            throw failed("read", e);
         }
     }
 

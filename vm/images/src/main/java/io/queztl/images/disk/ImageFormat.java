@@ -1,6 +1,7 @@
 package io.queztl.images.disk;
 
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /** The formats of images. A format is stated or recorded, never guessed from content. */
 public enum ImageFormat {
@@ -11,7 +12,9 @@ public enum ImageFormat {
     /** A network block device: a URI {@code nbd://} or {@code nbd+unix://}. */
     NBD,
     /** An image in Ceph, named by an {@link RbdName}. */
-    RBD;
+    RBD,
+    /** The read-only disk of an OCI image, a {@link LayeredImage}. Users cannot name it. */
+    LAYERS;
 
     /** Whether such an image is on a server, not in a file. */
     public boolean remote() {
@@ -21,12 +24,24 @@ public enum ImageFormat {
     /** The format of that name, in any case; {@link IllegalArgumentException} if there is none. */
     public static ImageFormat of(String name) {
         for (ImageFormat f : values()) {
-            if (f.toString().equalsIgnoreCase(name)) {
+            if (f != LAYERS && f.toString().equalsIgnoreCase(name)) {
                 return f;
             }
         }
         throw new IllegalArgumentException(
                 "unknown image format '" + name + "'; expected raw, qcow2, nbd or rbd");
+    }
+
+    /**
+     * Returns the format of a backing file by its name in a qcow2 header; null if there is none.
+     */
+    static @Nullable ImageFormat ofBacking(@Nullable String name) {
+        return switch (name) {
+            case "raw" -> RAW;
+            case "qcow2" -> QCOW2;
+            case "layers" -> LAYERS;
+            case null, default -> null;
+        };
     }
 
     @Override

@@ -37,6 +37,7 @@ public final class Images {
         return switch (format) {
             case RAW -> RawImage.open(path, options);
             case QCOW2 -> Qcow2Image.open(path, options, 0);
+            case LAYERS -> LayeredImage.open(path, options);
             case NBD -> throw new ImageException("an nbd export is named by a URI, not a file");
             case RBD ->
                     throw new ImageException("an rbd image is named rbd:POOL/IMAGE, not by a file");
@@ -118,6 +119,7 @@ public final class Images {
         switch (format) {
             case RAW -> createRaw(path, size);
             case QCOW2 -> createQcow2(path, size, clusterSize, version);
+            case LAYERS -> throw new ImageException("a layered disk cannot be created empty");
             case NBD -> throw new ImageException("an nbd export cannot be created");
             case RBD ->
                     throw new ImageException("an rbd image is named rbd:POOL/IMAGE, not by a file");
@@ -161,7 +163,7 @@ public final class Images {
      * Makes a qcow2 image that reads as another one until it is written; the file must not exist.
      * To open it, {@link ImageOptions#backing} must be set.
      *
-     * @param base the other one, a raw or qcow2 image, which must not change any more
+     * @param base the other one, in a file, which must not change any more
      */
     public static void createOverlay(Path path, Path base, ImageFormat baseFormat)
             throws IOException {

@@ -159,6 +159,8 @@ public final class MigratableImage implements DiskImage {
         }
         if (layer instanceof RawImage raw) {
             files.add(raw.file());
+        } else if (layer instanceof LayeredImage layered) {
+            files.add(layered.file(0));
         }
         return files;
     }

@@ -107,14 +107,14 @@ final class Qcow2Image implements DiskImage {
         if (depth >= 16) {
             throw Qcow2Header.bad(path, "its chain of backing files is too long");
         }
-        String format = header.backingFormat();
+        ImageFormat format = ImageFormat.ofBacking(header.backingFormat());
         Path target = path.toAbsolutePath().resolveSibling(name);
         ImageOptions readOnly = new ImageOptions(true, true);
-        if ("raw".equals(format)) {
-            return RawImage.open(target, readOnly);
-        }
-        if ("qcow2".equals(format)) {
+        if (format == ImageFormat.QCOW2) {
             return open(target, readOnly, depth + 1);
+        }
+        if (format != null) {
+            return Images.open(target, format, readOnly);
         }
         throw Qcow2Header.bad(
                 path, "it does not specify its backing file's format as raw or qcow2");

@@ -25,6 +25,12 @@ public final class RawImage implements DiskImage {
         return open(ImageFile.open(path, options.readOnly()), options);
     }
 
+    /** Opens a file that no process writes, and that so needs no lock. */
+    static RawImage unchanging(Path path) throws IOException {
+        ImageFile file = ImageFile.unlocked(path);
+        return new RawImage(file, true, file.knownLength());
+    }
+
     /** Takes over an open file, and closes it on failure. */
     static RawImage open(ImageFile file, ImageOptions options) throws IOException {
         boolean done = false;

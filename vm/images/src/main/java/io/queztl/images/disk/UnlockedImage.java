@@ -3,6 +3,7 @@ package io.queztl.images.disk;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.BitSet;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -47,9 +48,9 @@ public final class UnlockedImage implements DiskUnits {
             return header.backing() instanceof String name
                     ? new Backing(
                             name,
-                            "raw".equals(header.backingFormat())
-                                    ? ImageFormat.RAW
-                                    : ImageFormat.QCOW2)
+                            Objects.requireNonNullElse(
+                                    ImageFormat.ofBacking(header.backingFormat()),
+                                    ImageFormat.QCOW2))
                     : null;
         }
     }

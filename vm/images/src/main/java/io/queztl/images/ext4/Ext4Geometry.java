@@ -2,12 +2,13 @@ package io.queztl.images.ext4;
 
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 
 /**
- * Where the groups of a file system have their tables, and which blocks are taken. Blocks are
- * handed out from the first on, around the tables, so that files lie in one piece.
+ * Where the groups of a file system have their tables, and which blocks are taken. The blocks
+ * between the tables are the data area, whose positions are counted without gaps.
  */
 final class Ext4Geometry {
     static final int BLOCK = 4096;
@@ -25,6 +26,10 @@ final class Ext4Geometry {
     final int inodesPerGroup;
     private final int descriptorBlocks;
     private final BitSet[] taken;
+
+    /** The position in the data area at which each group begins, and then the area's size. */
+    private final long[] positions;
+
     private long next;
     private long used;
 
@@ -50,10 +55,12 @@ final class Ext4Geometry {
         blocks = all;
         groups = (int) wanted;
         taken = new BitSet[groups];
+        positions = new long[groups + 1];
         for (int g = 0; g < groups; g++) {
             taken[g] = new BitSet();
-            taken[g].set(0, (int) (inodeTable(g) + tableBlocks() - 2 - first(g)));
-            used += taken[g].cardinality();
+            taken[g].set(0, headBlocks(g));
+            used += headBlocks(g);
+            positions[g + 1] = positions[g] + blocksIn(g) - headBlocks(g);
         }
     }
 
@@ -64,6 +71,11 @@ final class Ext4Geometry {
     /** Two bitmaps and the inodes. */
     private int tableBlocks() {
         return 2 + inodesPerGroup / INODES_PER_BLOCK;
+    }
+
+    /** The blocks of a group before its data. */
+    private int headBlocks(int group) {
+        return (int) (blockBitmap(group) - first(group)) + tableBlocks();
     }
 
     long first(int group) {
@@ -99,13 +111,6 @@ final class Ext4Geometry {
         return blockBitmap(group) + 2;
     }
 
-    /** Where on the disk an inode is, in bytes. */
-    long inodeAt(int number) {
-        int group = (number - 1) / inodesPerGroup;
-        long index = (number - 1) % inodesPerGroup;
-        return inodeTable(group) * BLOCK + index * Ext4Layout.INODE_BYTES;
-    }
-
     /** The bits of a group's blocks that are taken. */
     BitSet taken(int group) {
         return taken[group];
@@ -113,7 +118,7 @@ final class Ext4Geometry {
 
     /** Whether a group has nothing but its tables; the last has a bitmap nevertheless. */
     boolean untouched(int group) {
-        return group > 0 && group < groups - 1 && next <= first(group);
+        return group > 0 && group < groups - 1 && taken[group].length() == headBlocks(group);
     }
 
     long freeBlocks() {
@@ -124,27 +129,40 @@ final class Ext4Geometry {
         return blocksIn(group) - taken[group].cardinality();
     }
 
-    /** Takes blocks: few runs, in ascending order. */
+    /** The size of the data area in blocks. */
+    long dataBlocks() {
+        return positions[groups];
+    }
+
+    /** Makes {@link #allocate} continue at a position of the data area. */
+    void skipTo(long position) {
+        next = position;
+    }
+
+    /** Takes the next blocks. */
     List<Run> allocate(long count) throws IOException {
-        List<Run> runs = new ArrayList<>();
-        long left = count;
-        while (left > 0) {
-            if (next >= blocks) {
-                throw tooSmall(blocks * BLOCK);
-            }
-            int group = (int) (next / BLOCKS_PER_GROUP);
-            int bit = taken[group].nextClearBit((int) (next - first(group)));
-            int n = (int) Math.min(left, blocksIn(group) - bit);
-            if (n <= 0) {
-                next = first(group + 1);
-                continue;
-            }
+        List<Run> runs = take(next, count);
+        next += count;
+        return runs;
+    }
+
+    /** Takes free blocks from a position of the data area on: few runs, in ascending order. */
+    List<Run> take(long position, long count) throws IOException {
+        long end = position + count;
+        if (end > dataBlocks()) {
+            throw tooSmall(blocks * BLOCK);
+        }
+        List<Run> runs = new ArrayList<>(1);
+        for (long at = position; at < end; ) {
+            int found = Arrays.binarySearch(positions, at);
+            int group = found >= 0 ? found : -found - 2;
+            int bit = headBlocks(group) + (int) (at - positions[group]);
+            int n = (int) (Math.min(end, positions[group + 1]) - at);
             taken[group].set(bit, bit + n);
             runs.add(new Run(first(group) + bit, n));
-            next = first(group) + bit + n;
-            used += n;
-            left -= n;
+            at += n;
         }
+        used += count;
         return runs;
     }
 }

@@ -1,6 +1,7 @@
 package io.queztl.images.ext4;
 
 import io.queztl.images.ext4.Ext4Geometry.Run;
+import io.queztl.images.ext4.Ext4Numbering.Inode;
 import io.queztl.images.tree.FileNode;
 import io.queztl.images.tree.FileTree;
 import io.queztl.linux.DataMap;
@@ -12,72 +13,69 @@ import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
-import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.UUID;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Writes a {@link FileTree} as an ext4 file system into a sparse file, without root: owners,
- * permissions, links, devices, times and extended attributes as in the tree. The file system has a
- * journal, extents and group checksums; groups that hold nothing are left as holes.
+ * Writes a {@link FileTree} as an ext4 file system, without root: owners, permissions, links,
+ * devices, times and extended attributes as in the tree. The file system has a journal, extents and
+ * group checksums; groups that hold nothing are left as holes.
+ *
+ * <p>A raw file is packed from the start. In the <i>stacked</i> layout, the place of an inode, a
+ * file or a small directory follows from the layers up to its own. So two trees with the same lower
+ * layers differ only in the blocks that their upper layers touch:
+ *
+ * <pre>
+ *   │ journal │ contents, as in the layers … │ a block for each directory … │ the rest … │
+ *   0                                        9/16 of the data area          25/32
+ * </pre>
  */
 public final class Ext4Writer {
     private static final int BLOCK = Ext4Geometry.BLOCK;
     private static final int JOURNAL_BLOCKS = 16384;
     private static final int SMALL_JOURNAL_BLOCKS = 2048;
     private static final long LARGE_DISK = 2L << 30;
-    private static final int MAX_LINKS = 65000;
     private static final int INODE_EXTENTS = 4;
     private static final int LEAF_EXTENTS = (BLOCK - 12) / Ext4Layout.EXTENT_BYTES;
     private static final String LOST_AND_FOUND = "lost+found";
     private static final int LOST_AND_FOUND_BLOCKS = 4;
-    private static final int COPY_BYTES = 1 << 20;
-    private static final ByteBuffer ZEROES = ByteBuffer.allocate(COPY_BYTES).asReadOnlyBuffer();
 
-    /** What becomes an inode. */
-    private static final class Inode {
-        final int number;
-        final FileNode node;
-        final String path;
-        final int parent;
-        int links;
+    /** What the stacked layout needs for a node: an inode, and blocks in its two upper parts. */
+    private static final long STACKED_NODE_BYTES = 20 << 10;
 
-        Inode(int number, FileNode node, String path, int parent) {
-            this.number = number;
-            this.node = node;
-            this.path = path;
-            this.parent = parent;
-        }
-    }
-
-    private final FileTree tree;
-    private final FileChannel out;
-    private final long start;
+    private final Ext4Output out;
+    private final boolean stacked;
     private final UUID uuid;
     private final long now;
-    private final Map<FileNode, Inode> inodes = new IdentityHashMap<>();
-    private final List<Inode> ordered = new ArrayList<>();
+    private final Ext4Numbering inodes;
     private final Ext4Geometry geometry;
     private final int[] directories;
-    private final DataMap written = new DataMap();
-    private ByteBuffer journalBlocks = buffer(Ext4Layout.I_BLOCK_BYTES);
+    private final int journalLength;
+    private final ByteBuffer journalBlocks = buffer(Ext4Layout.I_BLOCK_BYTES);
 
-    private Ext4Writer(FileTree tree, FileChannel out, long start, long bytes, UUID uuid, long now)
+    /** The inodes of one group, which are written together. */
+    private ByteBuffer table;
+
+    private int tableGroup;
+
+    private Ext4Writer(
+            FileTree tree, Ext4Output out, boolean stacked, long bytes, UUID uuid, long now)
             throws IOException {
-        this.tree = tree;
+        if (tree.find(LOST_AND_FOUND, false) == null) {
+            tree.add(LOST_AND_FOUND, new FileNode(FileNode.Kind.DIRECTORY, 0700).changed(now, 0));
+        }
         this.out = out;
-        this.start = start;
+        this.stacked = stacked;
         this.uuid = uuid;
         this.now = now;
-        number();
-        geometry = new Ext4Geometry(bytes, ordered.size() + Ext4Layout.FIRST_INODE);
+        inodes = new Ext4Numbering(tree, stacked);
+        geometry = new Ext4Geometry(bytes, inodes.used.length() + 2L);
         directories = new int[geometry.groups];
+        journalLength = bytes >= LARGE_DISK ? JOURNAL_BLOCKS : SMALL_JOURNAL_BLOCKS;
+        table = newTable();
     }
 
     /**
@@ -117,78 +115,77 @@ public final class Ext4Writer {
             String label,
             long now)
             throws IOException {
-        if (tree.find(LOST_AND_FOUND, false) == null) {
-            tree.add(LOST_AND_FOUND, new FileNode(FileNode.Kind.DIRECTORY, 0700).changed(now, 0));
-        }
-        Ext4Writer writer = new Ext4Writer(tree, out, start, bytes, uuid, now);
-        writer.write(label, bytes);
-        return writer.written;
+        RawOutput raw = new RawOutput(tree.spool(), out, start, bytes);
+        new Ext4Writer(tree, raw, false, bytes, uuid, now).write(label);
+        return raw.written;
+    }
+
+    /**
+     * Returns the least size for {@link #writeStacked}, a multiple of 1 GiB.
+     *
+     * @param span where the contents of the tree's files end
+     */
+    public static long stackedBytes(FileTree tree, long span) {
+        long bytes = Math.max(2 * span + (1L << 30), tree.serials() * STACKED_NODE_BYTES);
+        return Math.ceilDiv(bytes, 1L << 30) << 30;
+    }
+
+    /**
+     * Writes it in the stacked layout. The same arguments give the same disk.
+     *
+     * @param tree whose contents begin at multiples of 4096 bytes
+     */
+    public static void writeStacked(
+            FileTree tree, Ext4Output out, long bytes, UUID uuid, String label, long now)
+            throws IOException {
+        new Ext4Writer(tree, out, true, bytes, uuid, now).write(label);
     }
 
     private static ByteBuffer buffer(int bytes) {
         return ByteBuffer.allocate(bytes).order(ByteOrder.LITTLE_ENDIAN);
     }
 
-    /** Gives each node a number, directories before what they hold. */
-    private void number() throws IOException {
-        Inode root = new Inode(Ext4Layout.ROOT_INODE, tree.root(), "/", Ext4Layout.ROOT_INODE);
-        inodes.put(root.node, root);
-        ordered.add(root);
-        root.links = 2;
-        List<Inode> open = new ArrayList<>(List.of(root));
-        int number = Ext4Layout.FIRST_INODE;
-        while (!open.isEmpty()) {
-            Inode folder = open.removeLast();
-            for (Map.Entry<String, FileNode> each : folder.node.children().entrySet()) {
-                FileNode node = each.getValue();
-                Inode inode = inodes.get(node);
-                if (inode == null) {
-                    String path = folder.number == 2 ? "" : folder.path;
-                    inode = new Inode(number++, node, path + "/" + each.getKey(), folder.number);
-                    inodes.put(node, inode);
-                    ordered.add(inode);
-                    if (node.kind() == FileNode.Kind.DIRECTORY) {
-                        inode.links = 1;
-                        folder.links++;
-                        open.add(inode);
-                    }
-                }
-                inode.links++;
-                if (inode.links > MAX_LINKS && node.kind() != FileNode.Kind.DIRECTORY) {
-                    throw new IOException(
-                            FileTree.shown(inode.path) + " has more hard links than ext4 allows");
-                }
-            }
+    private void write(String label) throws IOException {
+        writeJournal(journalLength);
+        if (stacked) {
+            geometry.skipTo(geometry.dataBlocks() * 25 / 32);
         }
-    }
-
-    private void write(String label, long bytes) throws IOException {
-        // The last byte first: the file has its size, and all between is a hole.
-        at(bytes - 1, ByteBuffer.wrap(new byte[1]));
-        writeJournal(bytes >= LARGE_DISK ? JOURNAL_BLOCKS : SMALL_JOURNAL_BLOCKS);
-        for (Inode inode : ordered) {
+        for (Inode inode : inodes.ordered) {
             write(inode);
         }
+        writeTable();
         byte[] descriptors = descriptors();
         for (int g = 0; g < geometry.groups; g++) {
             writeBitmaps(g);
             if (Ext4Geometry.hasSuperblock(g)) {
                 long at = geometry.first(g) * BLOCK;
-                at(at + (g == 0 ? Ext4Layout.SUPERBLOCK_AT : 0), superblock(g, label));
-                at(at + BLOCK, ByteBuffer.wrap(descriptors));
+                int within = g == 0 ? Ext4Layout.SUPERBLOCK_AT : 0;
+                out.write(at, buffer(BLOCK).put(within, superblock(g, label).array()));
+                out.write(at + BLOCK, ByteBuffer.wrap(descriptors));
             }
         }
     }
 
-    private void at(long offset, ByteBuffer bytes) throws IOException {
-        long at = start + offset;
-        written.add(at, bytes.remaining());
-        while (bytes.hasRemaining()) {
-            at += out.write(bytes, at);
-        }
+    // ---- inodes
+
+    private ByteBuffer newTable() {
+        return buffer(usedInodes(tableGroup).length() * Ext4Layout.INODE_BYTES);
     }
 
-    // ---- inodes
+    /** Groups come in ascending order. */
+    private void put(int number, ByteBuffer inode) throws IOException {
+        int group = (number - 1) / geometry.inodesPerGroup;
+        if (group != tableGroup) {
+            writeTable();
+            tableGroup = group;
+            table = newTable();
+        }
+        table.put((number - 1) % geometry.inodesPerGroup * Ext4Layout.INODE_BYTES, inode.array());
+    }
+
+    private void writeTable() throws IOException {
+        out.write(geometry.inodeTable(tableGroup) * BLOCK, table);
+    }
 
     private void write(Inode inode) throws IOException {
         FileNode node = inode.node;
@@ -198,18 +195,36 @@ public final class Ext4Writer {
         switch (node.kind()) {
             case DIRECTORY -> {
                 byte[] content = directory(inode);
-                blocks = content(b, ByteBuffer.wrap(content), content.length);
-                boolean many = inode.links > MAX_LINKS;
+                List<Run> runs =
+                        stacked && content.length == BLOCK
+                                ? geometry.take(
+                                        geometry.dataBlocks() * 9 / 16 + node.directorySerial(), 1)
+                                : geometry.allocate(content.length / BLOCK);
+                blocks = content(b, runs, content.length, from(content));
+                boolean many = inode.links > Ext4Numbering.MAX_LINKS;
                 b.putShort(Ext4Layout.I_LINKS, (short) (many ? 1 : inode.links));
                 directories[(inode.number - 1) / geometry.inodesPerGroup]++;
             }
-            case FILE -> blocks = content(b, null, node.size(), node.contentOffset());
+            case FILE -> {
+                long count = Math.ceilDiv(node.size(), BLOCK);
+                long from = node.contentOffset();
+                List<Run> runs =
+                        stacked
+                                ? geometry.take(journalLength + from / BLOCK, count)
+                                : geometry.allocate(count);
+                blocks =
+                        content(
+                                b,
+                                runs,
+                                node.size(),
+                                (at, n, done) -> out.content(at, n, from + done));
+            }
             case SYMBOLIC_LINK -> {
                 byte[] target = node.target().getBytes(StandardCharsets.ISO_8859_1);
                 if (target.length < Ext4Layout.I_BLOCK_BYTES) {
                     b.put(Ext4Layout.I_BLOCK, target).putInt(Ext4Layout.I_SIZE, target.length);
                 } else {
-                    blocks = content(b, ByteBuffer.wrap(target), target.length);
+                    blocks = content(b, geometry.allocate(1), target.length, from(target));
                 }
             }
             case CHARACTER_DEVICE, BLOCK_DEVICE -> {
@@ -234,12 +249,12 @@ public final class Ext4Writer {
             attributes.intoInode(b);
         } else if (!attributes.isEmpty()) {
             long block = geometry.allocate(1).getFirst().start();
-            at(block * BLOCK, ByteBuffer.wrap(attributes.block(BLOCK, inode.path)));
+            out.write(block * BLOCK, ByteBuffer.wrap(attributes.block(BLOCK, inode.path)));
             b.putInt(Ext4Layout.I_ATTRIBUTE_BLOCK, (int) block);
             blocks++;
         }
         sectors(b, blocks);
-        at(geometry.inodeAt(inode.number), b);
+        put(inode.number, b);
     }
 
     private static void sectors(ByteBuffer inode, long blocks) {
@@ -248,7 +263,7 @@ public final class Ext4Writer {
         inode.putShort(Ext4Layout.I_SECTORS_HIGH, (short) (sectors >> 32));
     }
 
-    private void describe(ByteBuffer b, FileNode node) {
+    private static void describe(ByteBuffer b, FileNode node) {
         int type =
                 switch (node.kind()) {
                     case FILE -> Ext4Layout.TYPE_FILE;
@@ -274,51 +289,34 @@ public final class Ext4Writer {
         b.putInt(Ext4Layout.I_CHANGE_TIME_EXTRA, extra);
         b.putInt(Ext4Layout.I_MODIFY_TIME, (int) seconds);
         b.putInt(Ext4Layout.I_MODIFY_TIME_EXTRA, extra);
-        b.putInt(Ext4Layout.I_MADE, (int) now).putInt(Ext4Layout.I_MADE_EXTRA, 0);
+        b.putInt(Ext4Layout.I_MADE, (int) seconds).putInt(Ext4Layout.I_MADE_EXTRA, extra);
     }
 
-    private long content(ByteBuffer inode, ByteBuffer bytes, long size) throws IOException {
-        return content(inode, bytes, size, 0);
+    /** Writes some bytes of what an inode holds, of which so many are done. */
+    private interface Piece {
+        void write(long offset, long bytes, long done) throws IOException;
+    }
+
+    private Piece from(byte[] content) {
+        return (at, n, done) -> out.write(at, ByteBuffer.wrap(content, (int) done, (int) n));
     }
 
     /**
      * Writes what an inode holds.
      *
-     * @param bytes from memory, or null for the spool
      * @return the blocks it takes, with those of its extents
      */
-    private long content(ByteBuffer inode, @Nullable ByteBuffer bytes, long size, long spooled)
+    private long content(ByteBuffer inode, List<Run> runs, long size, Piece piece)
             throws IOException {
-        long blocks = (size + BLOCK - 1) / BLOCK;
-        List<Run> runs = geometry.allocate(blocks);
         inode.putInt(Ext4Layout.I_SIZE, (int) size);
         inode.putInt(Ext4Layout.I_SIZE_HIGH, (int) (size >> 32));
         long done = 0;
         for (Run run : runs) {
             long n = Math.min((long) run.length() * BLOCK, size - done);
-            if (bytes == null) {
-                copy(spooled + done, run.start() * BLOCK, n);
-            } else {
-                at(run.start() * BLOCK, bytes.slice((int) done, (int) n));
-            }
+            piece.write(run.start() * BLOCK, n, done);
             done += n;
         }
-        return blocks + extents(inode, runs);
-    }
-
-    private void copy(long from, long to, long bytes) throws IOException {
-        ByteBuffer chunk = ByteBuffer.allocate((int) Math.min(COPY_BYTES, bytes));
-        for (long done = 0; done < bytes; ) {
-            chunk.clear().limit((int) Math.min(chunk.capacity(), bytes - done));
-            tree.spool().read(from + done, chunk);
-            chunk.flip();
-            int n = chunk.remaining();
-            // What is zero the new file is anyway, without taking room on the host.
-            if (chunk.mismatch(ZEROES.slice(0, n)) >= 0) {
-                at(to + done, chunk);
-            }
-            done += n;
-        }
+        return Math.ceilDiv(size, BLOCK) + extents(inode, runs);
     }
 
     /** Writes the extent tree: in the inode, or a level of leaves below it. */
@@ -344,7 +342,7 @@ public final class Ext4Writer {
             header(block, 0, part.size(), LEAF_EXTENTS, 0);
             long next = leaf(block, 0, part, logical);
             long place = geometry.allocate(1).getFirst().start();
-            at(place * BLOCK, block);
+            out.write(place * BLOCK, block);
             int index = at + 12 + i * Ext4Layout.EXTENT_BYTES;
             inode.putInt(index, (int) logical).putInt(index + 4, (int) place);
             logical = next;
@@ -383,8 +381,8 @@ public final class Ext4Writer {
                 block = buffer(BLOCK);
                 last = -1;
             }
-            Inode inode = Objects.requireNonNull(inodes.get(each.getValue()));
-            last = entry(block, last, inode.number, each.getKey(), type(each.getValue().kind()));
+            FileNode node = each.getValue();
+            last = entry(block, last, inodes.numberOf(node), each.getKey(), type(node.kind()));
         }
         block.putShort(last + 4, (short) (BLOCK - last));
         all.writeBytes(block.array());
@@ -427,14 +425,14 @@ public final class Ext4Writer {
         List<Run> runs = geometry.allocate(blocks);
         b.putInt(Ext4Layout.I_SIZE, blocks * BLOCK).putShort(Ext4Layout.I_LINKS, (short) 1);
         sectors(b, blocks + (long) extents(b, runs));
-        at(geometry.inodeAt(Ext4Layout.JOURNAL_INODE), b.duplicate());
+        put(Ext4Layout.JOURNAL_INODE, b);
         journalBlocks.put(b.slice(Ext4Layout.I_BLOCK, Ext4Layout.I_BLOCK_BYTES)).flip();
         ByteBuffer journal = ByteBuffer.allocate(BLOCK);
         journal.putInt(0, Ext4Layout.JOURNAL_MAGIC).putInt(4, Ext4Layout.JOURNAL_SUPERBLOCK_V2);
         journal.putInt(12, BLOCK).putInt(16, blocks).putInt(20, 1).putInt(24, 1);
         putUuid(journal, 48);
         journal.putInt(64, 1);
-        at(runs.getFirst().start() * BLOCK, journal);
+        out.write(runs.getFirst().start() * BLOCK, journal);
     }
 
     private void putUuid(ByteBuffer b, int at) {
@@ -443,26 +441,22 @@ public final class Ext4Writer {
         b.put(at, bytes.array());
     }
 
-    /** How many inodes of a group are used; they are its first. */
-    private int usedInodes(int group) {
-        long first = (long) group * geometry.inodesPerGroup;
-        // Numbers are given without gaps, from 11 on; the root has one of the reserved.
-        long last = Ext4Layout.FIRST_INODE - 1 + ordered.size() - 1;
-        return Math.clamp(last - first, 0, geometry.inodesPerGroup);
+    /** The bits of a group's inodes that are used. */
+    private BitSet usedInodes(int group) {
+        int first = group * geometry.inodesPerGroup;
+        return inodes.used.get(first, first + geometry.inodesPerGroup);
     }
 
     private void writeBitmaps(int group) throws IOException {
         if (!geometry.untouched(group)) {
             BitSet blocks = (BitSet) geometry.taken(group).clone();
             blocks.set(geometry.blocksIn(group), Ext4Geometry.BLOCKS_PER_GROUP);
-            at(geometry.blockBitmap(group) * BLOCK, bitmap(blocks));
+            out.write(geometry.blockBitmap(group) * BLOCK, bitmap(blocks));
         }
-        int inodesUsed = usedInodes(group);
-        if (inodesUsed > 0) {
-            BitSet bits = new BitSet();
-            bits.set(0, inodesUsed);
+        BitSet bits = usedInodes(group);
+        if (!bits.isEmpty()) {
             bits.set(geometry.inodesPerGroup, 8 * BLOCK);
-            at(geometry.inodeBitmap(group) * BLOCK, bitmap(bits));
+            out.write(geometry.inodeBitmap(group) * BLOCK, bitmap(bits));
         }
     }
 
@@ -476,7 +470,8 @@ public final class Ext4Writer {
         putUuid(id, 0);
         for (int g = 0; g < geometry.groups; g++) {
             ByteBuffer d = buffer(Ext4Layout.DESCRIPTOR_BYTES);
-            int unused = geometry.inodesPerGroup - usedInodes(g);
+            int free = geometry.inodesPerGroup - usedInodes(g).cardinality();
+            int unused = geometry.inodesPerGroup - usedInodes(g).length();
             int flags = Ext4Layout.GROUP_TABLE_ZEROED;
             if (unused == geometry.inodesPerGroup) {
                 flags |= Ext4Layout.GROUP_INODES_UNUSED;
@@ -488,7 +483,7 @@ public final class Ext4Writer {
             d.putInt(Ext4Layout.G_INODE_BITMAP, (int) geometry.inodeBitmap(g));
             d.putInt(Ext4Layout.G_INODE_TABLE, (int) geometry.inodeTable(g));
             d.putShort(Ext4Layout.G_FREE_BLOCKS, (short) geometry.freeBlocks(g));
-            d.putShort(Ext4Layout.G_FREE_INODES, (short) unused);
+            d.putShort(Ext4Layout.G_FREE_INODES, (short) free);
             d.putShort(Ext4Layout.G_DIRECTORIES, (short) directories[g]);
             d.putShort(Ext4Layout.G_FLAGS, (short) flags);
             d.putShort(Ext4Layout.G_UNUSED_INODES, (short) unused);
@@ -522,7 +517,7 @@ public final class Ext4Writer {
         int all = geometry.groups * geometry.inodesPerGroup;
         b.putInt(Ext4Layout.S_INODES, all).putInt(Ext4Layout.S_BLOCKS, (int) geometry.blocks);
         b.putInt(Ext4Layout.S_FREE_BLOCKS, (int) geometry.freeBlocks());
-        b.putInt(Ext4Layout.S_FREE_INODES, all - Ext4Layout.FIRST_INODE + 1 - ordered.size() + 1);
+        b.putInt(Ext4Layout.S_FREE_INODES, all - inodes.used.cardinality());
         b.putInt(Ext4Layout.S_LOG_BLOCK_SIZE, 2).putInt(Ext4Layout.S_LOG_CLUSTER_SIZE, 2);
         b.putInt(Ext4Layout.S_BLOCKS_PER_GROUP, Ext4Geometry.BLOCKS_PER_GROUP);
         b.putInt(Ext4Layout.S_CLUSTERS_PER_GROUP, Ext4Geometry.BLOCKS_PER_GROUP);
@@ -560,10 +555,7 @@ public final class Ext4Writer {
         b.putInt(Ext4Layout.S_MOUNT_OPTIONS, 0xc).putInt(Ext4Layout.S_MADE, (int) now);
         b.put(Ext4Layout.S_JOURNAL_BACKUP, (byte) 1);
         b.put(Ext4Layout.S_JOURNAL_BLOCKS, journalBlocks.array());
-        int journalBytes =
-                (geometry.blocks * BLOCK >= LARGE_DISK ? JOURNAL_BLOCKS : SMALL_JOURNAL_BLOCKS)
-                        * BLOCK;
-        b.putInt(Ext4Layout.S_JOURNAL_BLOCKS + 64, journalBytes);
+        b.putInt(Ext4Layout.S_JOURNAL_BLOCKS + 64, journalLength * BLOCK);
         b.putShort(Ext4Layout.S_MIN_EXTRA, (short) Ext4Layout.EXTRA_BYTES);
         b.putShort(Ext4Layout.S_WANT_EXTRA, (short) Ext4Layout.EXTRA_BYTES);
         return b;

@@ -36,6 +36,8 @@ public final class FileNode {
     private long contentOffset;
     private long size;
     private int layer;
+    private int serial;
+    private int directorySerial;
 
     /** A node of that kind with permissions of 12 bits, which belongs to root and has time 0. */
     public FileNode(Kind kind, int permissions) {
@@ -146,6 +148,21 @@ public final class FileNode {
     /** The node of that name in this directory. */
     public @Nullable FileNode child(String name) {
         return children.get(name);
+    }
+
+    /** How many nodes its tree had been given when it got this one; 0 for the root. */
+    public int serial() {
+        return serial;
+    }
+
+    /** The same for a directory, among the directories. */
+    public int directorySerial() {
+        return directorySerial;
+    }
+
+    void serials(int amongAll, int amongDirectories) {
+        serial = amongAll;
+        directorySerial = amongDirectories;
     }
 
     /** The number of the layer that last had this node. */

@@ -11,6 +11,7 @@ import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -32,7 +33,9 @@ public final class FileTree implements TarReader.Files {
     private static final String OPAQUE = ".wh..wh..opq";
 
     private final FileNode root = new FileNode(FileNode.Kind.DIRECTORY, 0755);
-    private final Spool spool;
+    private final @Nullable Spool spool;
+    private int serials;
+    private int directorySerials;
     private long described;
     private int layer;
 
@@ -47,6 +50,16 @@ public final class FileTree implements TarReader.Files {
         this.spool = spool;
     }
 
+    /** An empty root directory, for {@linkplain UnpackedLayer layers}, which have the contents. */
+    public FileTree() {
+        spool = null;
+    }
+
+    /** The highest {@link FileNode#serial} so far. */
+    public int serials() {
+        return serials;
+    }
+
     /** The root directory. */
     public FileNode root() {
         return root;
@@ -55,7 +68,7 @@ public final class FileTree implements TarReader.Files {
     /** Where the files' bytes are. */
     @Override
     public Spool spool() {
-        return spool;
+        return Objects.requireNonNull(spool, "the contents are in layers");
     }
 
     /** Starts the next layer: whiteouts in it hide what the ones before have. */
@@ -123,7 +136,7 @@ public final class FileTree implements TarReader.Files {
 
     /** Adds a regular file of root's with these bytes. */
     public void file(String path, int permissions, byte[] contents) throws IOException {
-        long start = spool.add(new ByteArrayInputStream(contents), contents.length);
+        long start = spool().add(new ByteArrayInputStream(contents), contents.length);
         add(path, new FileNode(FileNode.Kind.FILE, permissions).holding(start, contents.length));
     }
 
@@ -157,7 +170,7 @@ public final class FileTree implements TarReader.Files {
             return null;
         }
         byte[] bytes = new byte[(int) node.size()];
-        spool.read(node.contentOffset(), ByteBuffer.wrap(bytes));
+        spool().read(node.contentOffset(), ByteBuffer.wrap(bytes));
         return bytes;
     }
 
@@ -176,6 +189,10 @@ public final class FileTree implements TarReader.Files {
         }
         if (described > MAX_DESCRIPTION_BYTES) {
             throw new IOException("it has more files than are allowed");
+        }
+        if (node.serial() == 0) {
+            boolean directory = node.kind() == FileNode.Kind.DIRECTORY;
+            node.serials(++serials, directory ? ++directorySerials : 0);
         }
         FileNode replaced = parent.children().put(name, node);
         assert replaced == there;

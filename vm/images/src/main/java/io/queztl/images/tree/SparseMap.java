@@ -12,11 +12,11 @@ import org.jspecify.annotations.Nullable;
  * @param size of the whole file
  * @param pieces offset and length of each piece of data, by turns, in the order of the file
  */
-record SparseMap(long size, long[] pieces) {
+public record SparseMap(long size, long[] pieces) {
     private static final int MAX_PIECES = 1 << 20;
 
     /** Checks it: an archive may say anything. */
-    SparseMap {
+    public SparseMap {
         long end = 0;
         if (size < 0) {
             throw new IllegalArgumentException("size");

@@ -34,6 +34,12 @@ public final class TarReader {
         /** Takes a regular file, and reads exactly its {@code size} bytes from the stream. */
         void file(String path, FileNode node, InputStream in, long size) throws IOException;
 
+        /** Takes a sparse file, and reads exactly the pieces of its map from the stream. */
+        default void sparse(String path, FileNode node, InputStream in, SparseMap map)
+                throws IOException {
+            throw new IOException("the archive has a sparse file, which is not supported");
+        }
+
         /** Takes a folder, a symbolic link, a device or a FIFO. */
         void add(String path, FileNode node) throws IOException;
 
@@ -50,6 +56,12 @@ public final class TarReader {
         default void file(String path, FileNode node, InputStream in, long size)
                 throws IOException {
             add(path, node.holding(spool().add(in, size), size));
+        }
+
+        @Override
+        default void sparse(String path, FileNode node, InputStream in, SparseMap map)
+                throws IOException {
+            add(path, node.holding(spool().add(in, map), map.size()));
         }
     }
 
@@ -177,13 +189,10 @@ public final class TarReader {
     }
 
     private void sparse(String path, FileNode node, long stored, SparseMap map) throws IOException {
-        if (!(entries instanceof Files files)) {
-            throw new IOException("the archive has a sparse file, which is not supported");
-        }
         if (map.stored() != stored) {
             throw new IOException("the archive has a sparse file with a damaged map");
         }
-        files.add(path, node.holding(files.spool().add(in, map), map.size()));
+        entries.sparse(path, node, in, map);
         skip(-stored & (BLOCK - 1));
     }
 
