@@ -5,7 +5,6 @@ import io.queztl.api.request.Connections;
 import io.queztl.api.request.RequestException;
 import io.queztl.base.process.ServiceLoop;
 import io.queztl.docker.archive.ArchiveRoutes;
-import io.queztl.docker.build.BuildRoutes;
 import io.queztl.docker.build.BuildVm;
 import io.queztl.docker.buildx.BuildxRoutes;
 import io.queztl.docker.cluster.ClusterEngines;
@@ -71,8 +70,9 @@ public final class DockerService implements Closeable {
         engine = new LocalEngine(containers, listener.path());
         Engines engines = new Engines(engine, cluster);
         Forwarder forwarder = new Forwarder(engines);
-        builtins = new BuiltinContainers(containers);
-        routes = routes(containers, engines);
+        BuildxRoutes buildx = new BuildxRoutes(containers);
+        builtins = new BuiltinContainers(containers, buildx);
+        routes = routes(containers, engines, buildx);
         routes.first((exchange, path) -> {
             if (path.equals("/images/create") || path.equals("/images/load")) {
                 containers.expectFirst();
@@ -135,11 +135,14 @@ public final class DockerService implements Closeable {
         Path socket = Path.of("unused");
         ClusterEngines none = ClusterEngines.none(node);
         Containers containers = new Containers(node, none, socket);
-        return routes(containers, new Engines(new LocalEngine(containers, socket), none));
+        return routes(
+                containers,
+                new Engines(new LocalEngine(containers, socket), none),
+                new BuildxRoutes(containers));
     }
 
     /** All routes of the API. */
-    static Routes routes(Containers containers, Engines engines) {
+    static Routes routes(Containers containers, Engines engines, BuildxRoutes buildx) {
         Routes routes = new Routes();
         SystemRoutes.addTo(routes, containers, engines);
         ImageArchives.addTo(routes, containers.images());
@@ -154,8 +157,7 @@ public final class DockerService implements Closeable {
         ArchiveRoutes.addTo(routes, containers);
         EndpointRoutes.addTo(routes, containers, engines);
         VolumeRoutes.addTo(routes, containers.volumes());
-        BuildRoutes.addTo(routes, containers);
-        BuildxRoutes.addTo(routes, containers);
+        buildx.addTo(routes);
         Refusals.addTo(routes);
         return routes;
     }

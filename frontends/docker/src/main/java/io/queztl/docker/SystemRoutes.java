@@ -15,7 +15,6 @@ import io.queztl.docker.image.ImageRoutes;
 import io.queztl.docker.volume.VolumeRoutes;
 import io.queztl.guests.registry.DockerSettings;
 import io.queztl.linux.UsableMemory;
-import io.queztl.store.snapshot.ReadyStore;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -218,17 +217,7 @@ public final class SystemRoutes {
 
     private List<Map<String, Object>> steps() throws IOException {
         List<Map<String, Object>> lines = new ArrayList<>();
-        List<CacheRecord> records = new ArrayList<>(CacheRecord.list(containers.images().steps()));
-        for (ReadyStore.Entry each : new ReadyStore(containers.node().home()).list()) {
-            records.add(
-                    new CacheRecord(
-                            each.key(),
-                            "ready-snapshot",
-                            each.bytes(),
-                            each.created(),
-                            each.used()));
-        }
-        for (CacheRecord each : records) {
+        for (CacheRecord each : CacheRecord.list(containers.node().home())) {
             Map<String, Object> line = new LinkedHashMap<>();
             line.put("ID", each.id());
             line.put("Type", each.type());

@@ -5,14 +5,20 @@ import io.queztl.docker.dockerfile.Instruction;
 import io.queztl.docker.dockerfile.Lexer;
 import io.queztl.docker.dockerfile.Stage;
 import io.queztl.docker.dockerfile.Words;
+import io.queztl.docker.http.DockerException;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /** {@code ARG}: the values that the client gives, and those declared before the first stage. */
 final class BuildArguments {
+    private static final String EPOCH = "SOURCE_DATE_EPOCH";
+
     private final Map<String, String> given;
     private final Map<String, String> global = new HashMap<>();
     private final Set<String> unused = new TreeSet<>();
@@ -20,18 +26,31 @@ final class BuildArguments {
     /**
      * @param given the values of {@code --build-arg}
      */
-    BuildArguments(Map<String, String> given) {
+    BuildArguments(Map<String, String> given, Platform target) {
         this.given = given;
-        for (String side : new String[] {"TARGET", "BUILD"}) {
-            global.put(side + "PLATFORM", "linux/amd64");
-            global.put(side + "OS", "linux");
-            global.put(side + "ARCH", "amd64");
-            global.put(side + "VARIANT", "");
-        }
+        Map.of("TARGET", target, "BUILD", Platform.NATIVE)
+                .forEach((side, platform) -> {
+                    global.put(side + "PLATFORM", platform.toString());
+                    global.put(side + "OS", "linux");
+                    global.put(side + "ARCH", platform.architecture());
+                    global.put(side + "VARIANT", platform.variant());
+                });
         global.replaceAll(given::getOrDefault);
         unused.addAll(given.keySet());
-        // Tools give the latter to every engine that takes buildx.
-        unused.removeIf(name -> StageWork.isProxy(name) || name.equals("BUILDKIT_INLINE_CACHE"));
+        unused.removeIf(StageWork::isProxy);
+        // These are for the builder itself.
+        unused.removeAll(List.of(EPOCH, "BUILDKIT_INLINE_CACHE"));
+    }
+
+    /** The time that dates the image, from the client or from an ARG before the first stage. */
+    @Nullable Instant epoch() throws DockerException {
+        String text = given.getOrDefault(EPOCH, global.getOrDefault(EPOCH, ""));
+        if (!text.matches("[0-9]{0,11}")) {
+            throw DockerException.invalid(
+                    "invalid %s '%s': expected seconds since 1970."
+                            .formatted(EPOCH, DockerfileException.shown(text)));
+        }
+        return text.isEmpty() ? null : Instant.ofEpochSecond(Long.parseLong(text));
     }
 
     /** The scope before the first stage, which FROM sees. */

@@ -2,16 +2,14 @@ package io.queztl.docker.build;
 
 import io.queztl.base.json.Json;
 import io.queztl.base.json.JsonObject;
-import io.queztl.docker.dockerfile.Instruction;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.HttpExchange;
-import io.queztl.docker.image.StoredImages;
-import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Predicate;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,10 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param arguments values for ARG
  * @param labels added to the image
  * @param target the last stage to build; empty for all
- * @param cached whether the results of earlier builds may be used in the stage with a name
- * @param pull whether registries are asked for newer base images
- * @param images what {@code --build-context} puts in the place of stages and images, by name
- * @param folders the same for folders of the client
+ * @param platforms an image is built for each; none if the client has named none
  * @param host the {@code HostConfig} of each RUN
  * @param warnings about options that have no effect
  */
@@ -31,10 +26,10 @@ public record BuildOptions(
         Map<String, String> arguments,
         Map<String, String> labels,
         String target,
-        Predicate<String> cached,
-        boolean pull,
-        Map<String, String> images,
-        Map<String, BuildContext> folders,
+        List<Platform> platforms,
+        CacheOptions cache,
+        Names names,
+        Layers layers,
         Map<String, @Nullable Object> host,
         List<String> warnings) {
     /** Parameters that are numbers, with their members of {@code HostConfig}. */
@@ -46,53 +41,82 @@ public record BuildOptions(
                     "cpuperiod", "CpuPeriod",
                     "cpuquota", "CpuQuota");
 
+    private static final int MAX_PLATFORMS = 32;
+
+    /**
+     * What the names in {@code FROM} and {@code --from} mean.
+     *
+     * @param pull whether registries are asked for newer images
+     * @param images what {@code --build-context} puts in the place of stages and images, by name
+     * @param results those of these images that other targets of a bake have built
+     * @param folders like the images, for folders of the client
+     */
+    public record Names(
+            boolean pull,
+            Map<String, String> images,
+            Map<String, List<BuiltImage>> results,
+            Map<String, BuildContext> folders) {
+        /** Whether {@code --build-context} has a name. */
+        boolean isReplaced(String name) {
+            return folders.containsKey(name) || images.containsKey(name);
+        }
+    }
+
+    /**
+     * What becomes of the layers of the steps.
+     *
+     * @param squashed whether the image has one for all
+     * @param redated whether no file in them is later than {@code SOURCE_DATE_EPOCH}
+     */
+    public record Layers(boolean squashed, boolean redated) {
+        public static final Layers AS_BUILT = new Layers(false, false);
+    }
+
     /** Reads the query of {@code POST /build}. */
-    static BuildOptions of(HttpExchange exchange) throws DockerException {
-        requireThisPlatform(exchange.query("platform"));
+    public static BuildOptions of(HttpExchange exchange) throws DockerException {
         List<String> warnings = new ArrayList<>(exchange.warnings());
         boolean cached = !exchange.flag("nocache");
+        List<CacheOptions.Import> imports = new ArrayList<>();
+        if (json(exchange, "cachefrom") instanceof List<?> names) {
+            names.forEach(name -> imports.add(new CacheOptions.Import(String.valueOf(name), null)));
+        }
         return new BuildOptions(
                 strings(exchange, "buildargs"),
                 strings(exchange, "labels"),
                 exchange.query("target"),
-                _ -> cached,
-                exchange.flag("pull"),
-                Map.of(),
-                Map.of(),
+                platforms(exchange.query("platform")),
+                new CacheOptions(_ -> cached, imports, !BuildRoutes.wantsBuildKit(exchange), false),
+                new Names(exchange.flag("pull"), Map.of(), Map.of(), Map.of()),
+                new Layers(exchange.flag("squash"), false),
                 host(exchange, warnings),
                 warnings);
     }
 
-    /**
-     * Applies {@code cachefrom}: as in Docker, steps are then cached only for the sake of these
-     * images. One of them must be stored, and have a step of this Dockerfile.
-     */
-    BuildOptions cachedFrom(HttpExchange exchange, StoredImages stored, List<Instruction> file)
-            throws DockerException, IOException {
-        if (!(json(exchange, "cachefrom") instanceof List<?> names) || names.isEmpty()) {
-            return this;
+    /** Reads a list with commas. */
+    public static List<Platform> platforms(String text) throws DockerException {
+        Set<Platform> platforms = new LinkedHashSet<>();
+        for (String each : text.isEmpty() ? List.<String>of() : List.of(text.split(","))) {
+            platforms.add(Platform.parse(each));
         }
-        for (Object name : names) {
-            StoredImages.Stored image = stored.find(String.valueOf(name));
-            for (JsonObject step :
-                    image == null ? List.<JsonObject>of() : image.document().objects("history")) {
-                String command = step.text("created_by");
-                if (file.stream().anyMatch(each -> command.equals(each.source()))) {
-                    return this;
-                }
-            }
+        if (platforms.size() > MAX_PLATFORMS) {
+            throw DockerException.invalid(
+                    "--platform: the limit is %d platforms.".formatted(MAX_PLATFORMS));
         }
-        return new BuildOptions(
-                arguments, labels, target, _ -> false, pull, images, folders, host, warnings);
+        return List.copyOf(platforms);
     }
 
-    /** Refuses all platforms but that of guests. */
-    public static void requireThisPlatform(String platform) throws DockerException {
-        if (!platform.matches("(?i)|linux|(linux/)?(amd64|x86[_-]64)(/v[1-3])?")) {
-            throw new DockerException(
-                    DockerException.NOT_IMPLEMENTED,
-                    "--platform: '%s' is not supported; use linux/amd64.".formatted(platform));
-        }
+    /** The same with {@link Layers#redated}. */
+    public BuildOptions redated() {
+        return new BuildOptions(
+                arguments,
+                labels,
+                target,
+                platforms,
+                cache,
+                names,
+                new Layers(layers.squashed, true),
+                host,
+                warnings);
     }
 
     private static Map<String, @Nullable Object> host(HttpExchange exchange, List<String> warnings)
@@ -133,8 +157,8 @@ public record BuildOptions(
         return strings;
     }
 
-    private static @Nullable Object json(HttpExchange exchange, String name)
-            throws DockerException {
+    /** A parameter that is JSON; null if it is absent. */
+    public static @Nullable Object json(HttpExchange exchange, String name) throws DockerException {
         try {
             return exchange.query(name).isEmpty() ? null : Json.parse(exchange.query(name));
         } catch (Json.SyntaxException e) {

@@ -1,7 +1,6 @@
 package io.queztl.docker.build;
 
 import io.queztl.api.spec.Digest;
-import io.queztl.api.spec.ImageReference;
 import io.queztl.base.CommandException;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.dockerfile.DockerfileException;
@@ -13,17 +12,13 @@ import io.queztl.docker.http.JsonLines;
 import io.queztl.docker.http.Routes;
 import io.queztl.docker.image.ClientLogins;
 import io.queztl.docker.image.StoredImages;
-import io.queztl.guests.oci.BuildDisks;
-import io.queztl.guests.oci.StepStore;
-import io.queztl.guests.registry.RegistryLogin;
-import io.queztl.store.snapshot.ReadyStore;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.util.ArrayList;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
+import java.util.stream.Stream;
 
 /** {@code /build}: the builder for clients without buildx. */
 public final class BuildRoutes {
@@ -33,77 +28,85 @@ public final class BuildRoutes {
         this.containers = containers;
     }
 
-    public static void addTo(Routes routes, Containers containers) {
+    /**
+     * @param buildKit answers the clients that ask for BuildKit
+     */
+    public static void addTo(Routes routes, Containers containers, Routes.Handler buildKit) {
         BuildRoutes all = new BuildRoutes(containers);
-        routes.add("POST", "/build", all::build);
+        Routes.Handler classic = all::build;
+        routes.add(
+                "POST",
+                "/build",
+                exchange -> (wantsBuildKit(exchange) ? buildKit : classic).handle(exchange));
         routes.add("POST", "/build/prune", all::prune);
+    }
+
+    static boolean wantsBuildKit(HttpExchange exchange) {
+        return exchange.query("version").equals("2");
+    }
+
+    public static List<String> tags(HttpExchange exchange) {
+        return exchange.query("t").lines().filter(tag -> !tag.isEmpty()).toList();
+    }
+
+    public static String dockerfileName(HttpExchange exchange) {
+        return exchange.query("dockerfile")
+                .lines()
+                .filter(name -> !name.isEmpty())
+                .findFirst()
+                .orElse("Dockerfile");
+    }
+
+    /** Receives or fetches the context of a request, and parses the Dockerfile in it. */
+    public static List<Instruction> dockerfile(HttpExchange exchange, BuildSources sources)
+            throws DockerException, IOException, InterruptedException {
+        try {
+            String url = exchange.query("remote");
+            return url.isEmpty()
+                    ? sources.receive(exchange.body(), dockerfileName(exchange))
+                    : sources.fetch(url, dockerfileName(exchange));
+        } catch (DockerfileException e) {
+            throw DockerException.invalid(String.valueOf(e.getMessage()));
+        }
     }
 
     private void build(HttpExchange exchange)
             throws DockerException, IOException, InterruptedException {
         BuildOptions options = BuildOptions.of(exchange);
-        BuildClient client = new Client(ClientLogins.of(exchange));
-        String dockerfile = exchange.query("dockerfile").lines().findFirst().orElse("");
-        try (BuildDisks disks = BuildDisks.in(containers.images().steps());
-                BuildSources sources = new BuildSources(disks, containers.node().home())) {
-            List<Instruction> file;
-            try {
-                String name = dockerfile.isEmpty() ? "Dockerfile" : dockerfile;
-                String url = exchange.query("remote");
-                file =
-                        url.isEmpty()
-                                ? sources.receive(exchange.body(), name)
-                                : sources.fetch(url, name);
-            } catch (DockerfileException e) {
-                throw DockerException.invalid(String.valueOf(e.getMessage()));
-            }
-            options = options.cachedFrom(exchange, containers.images(), file);
+        if (options.platforms().size() > 1) {
+            throw DockerException.invalid(
+                    "--platform: several platforms need 'docker buildx build --push'.");
+        }
+        try (BuildJob job = new BuildJob(containers, ClientLogins.of(exchange)::of)) {
+            List<Instruction> file = dockerfile(exchange, job.sources());
             boolean quiet = exchange.flag("q");
             try (OutputStream out = exchange.stream("application/json");
                     OutputStream progressOut = quiet ? OutputStream.nullOutputStream() : out;
                     Closeable _ = exchange.interruptOnDisconnect()) {
                 try {
                     BuildProgress progress = new TextProgress(progressOut);
-                    StoredImages.Stored created =
-                            new Build(containers, disks, sources, options, client, progress)
-                                    .run(file);
-                    finish(exchange, created, progressOut);
-                    if (quiet) {
-                        JsonLines.write(out, Map.of("stream", created.id() + "\n"));
+                    if (BuildOptions.json(exchange, "outputs") instanceof List<?> outputs
+                            && !outputs.isEmpty()) {
+                        progress.warning(
+                                "--output is not applied: this builder's result is an image; use 'docker buildx build'.");
                     }
-                } catch (CommandException | DockerException | DockerfileException e) {
+                    BuiltImage image = job.run(file, options, progress).getFirst();
+                    finish(image.id(), job.store(image, tags(exchange)), progressOut);
+                    if (quiet) {
+                        JsonLines.write(out, Map.of("stream", image.id() + "\n"));
+                    }
+                } catch (CommandException | DockerException | DockerfileException | IOException e) {
                     JsonLines.write(out, DockerException.streamError(e));
                 }
             }
         }
     }
 
-    /**
-     * Deletes the build cache, and the ready snapshots that clients see as part of it; images stay.
-     */
-    private void prune(HttpExchange exchange) throws DockerException, IOException {
-        Filters.of(exchange); // refuses every filter
-        StepStore steps = containers.images().steps();
-        List<String> ids =
-                new ArrayList<>(CacheRecord.list(steps).stream().map(CacheRecord::id).toList());
-        long bytes = steps.clear();
-        ReadyStore ready = new ReadyStore(containers.node().home());
-        for (ReadyStore.Entry each : ready.list()) {
-            ready.remove(each.key());
-            ids.add(each.key());
-            bytes += each.bytes();
-        }
-        exchange.json(200, Map.of("CachesDeleted", ids, "SpaceReclaimed", bytes));
-    }
-
-    private void finish(HttpExchange exchange, StoredImages.Stored created, OutputStream out)
-            throws IOException {
-        JsonLines.write(out, Map.of("aux", Map.of("ID", created.id())));
+    private static void finish(String id, List<String> names, OutputStream out) throws IOException {
+        JsonLines.write(out, Map.of("aux", Map.of("ID", id)));
         JsonLines.write(
-                out,
-                Map.of("stream", "Successfully built %s\n".formatted(Digest.shown(created.id()))));
-        List<String> tags = exchange.query("t").lines().filter(tag -> !tag.isEmpty()).toList();
-        for (String name : Build.tag(containers.images(), created, tags)) {
+                out, Map.of("stream", "Successfully built %s\n".formatted(Digest.shown(id))));
+        for (String name : names) {
             JsonLines.write(
                     out,
                     Map.of(
@@ -112,16 +115,31 @@ public final class BuildRoutes {
         }
     }
 
-    /** A client of this route sends its logins with the request, and cannot send secrets. */
-    private record Client(ClientLogins logins) implements BuildClient {
-        @Override
-        public @Nullable RegistryLogin login(ImageReference image) {
-            return logins.of(image);
-        }
-
-        @Override
-        public byte @Nullable [] secret(String id) {
-            return null;
-        }
+    private void prune(HttpExchange exchange) throws DockerException, IOException {
+        Filters filters = Filters.of(exchange, "until", "unused-for", "id", "type");
+        Instant until =
+                Filters.of(
+                                Map.of(
+                                        "until",
+                                        Stream.of("until", "unused-for")
+                                                .flatMap(name -> filters.values(name).stream())
+                                                .toList()))
+                        .until();
+        List<CacheRecord> deleted =
+                new CachePrune(
+                                until,
+                                each ->
+                                        filters.any("id", each.id()::contains)
+                                                && filters.any("type", each.type()::equals),
+                                exchange.number(
+                                        "reserved-space", exchange.number("keep-storage", 0)),
+                                exchange.number("max-used-space", 0),
+                                exchange.number("min-free-space", 0))
+                        .run(containers);
+        exchange.json(
+                200,
+                Map.of(
+                        "CachesDeleted", deleted.stream().map(CacheRecord::id).toList(),
+                        "SpaceReclaimed", deleted.stream().mapToLong(CacheRecord::bytes).sum()));
     }
 }

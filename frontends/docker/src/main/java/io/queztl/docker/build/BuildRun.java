@@ -20,7 +20,7 @@ record BuildRun(Instruction instruction, Lexer lexer, BuildProgress progress) {
             throws DockerException, IOException, InterruptedException {
         Build.requireFlags(instruction, FLAGS);
         boolean offline = isOffline();
-        StepMounts mounts = StepMounts.of(mounts(), config, origins);
+        StepMounts mounts = StepMounts.of(RunMount.of(instruction, lexer), config, origins);
         List<HereDocument> documents = instruction.documents();
         if (documents.size() != 1 || !instruction.text().equals(documents.getFirst().marker())) {
             return new StageWork.Command(config.words(instruction), "", mounts, offline);
@@ -29,20 +29,6 @@ record BuildRun(Instruction instruction, Lexer lexer, BuildProgress progress) {
         return script.startsWith("#!")
                 ? new StageWork.Command(config.inShell(StageWork.SCRIPT), script, mounts, offline)
                 : new StageWork.Command(config.inShell(script), "", mounts, offline);
-    }
-
-    private List<RunMount> mounts() throws IOException {
-        List<RunMount> mounts = RunMount.of(instruction, lexer);
-        for (RunMount each : mounts) {
-            if (each.type() == RunMount.Type.SSH) {
-                String text = "--mount=type=ssh is not supported; pass a key with type=secret";
-                if (each.flag("required")) {
-                    throw new DockerfileException(text);
-                }
-                warn(text);
-            }
-        }
-        return mounts;
     }
 
     private boolean isOffline() throws IOException {

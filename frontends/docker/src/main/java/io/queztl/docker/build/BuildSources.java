@@ -19,6 +19,7 @@ import io.queztl.guests.oci.DiskFolder;
 import io.queztl.guests.registry.WebFile;
 import io.queztl.images.tree.FileNode;
 import io.queztl.images.tree.Spool;
+import io.queztl.vmm.config.DiskConfig;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
@@ -49,7 +50,8 @@ public final class BuildSources implements Closeable {
     private final Spool spool;
 
     private final List<DiskFolder> opened = new ArrayList<>();
-    private final Map<BuildDisks.Disk, BuildTree> trees = new HashMap<>();
+    private final Map<DiskConfig, BuildTree> trees = new HashMap<>();
+    private final Map<String, Path> downloads = new HashMap<>();
     private BuildContext context = _ -> BuildTree.empty();
 
     /**
@@ -58,15 +60,21 @@ public final class BuildSources implements Closeable {
      * @param disk whether that is a stage or an image, whose files keep their owners
      */
     record Origin(BuildContext files, boolean disk) {
+        /** Stands in for a stage or an image whose files are not needed yet: every path exists. */
+        static final Origin UNOPENED = new Origin(_ -> BuildTree.empty(), true);
+
         /** The files that a path with wildcards names. */
         List<CopyStep.Source> find(String pattern) throws IOException {
-            return files.tree(pattern).matching(pattern).stream()
+            return files.tree(pattern).matching(equals(UNOPENED) ? "" : pattern).stream()
                     .map(each -> new CopyStep.Source(each.name(), each.file(), disk, null))
                     .toList();
         }
 
         /** The same as one folder, in which the files have their paths; none if there are none. */
         List<CopyStep.Source> findWithParents(String pattern) throws IOException {
+            if (equals(UNOPENED)) {
+                return find(pattern);
+            }
             BuildFile folder = Selection.withParents(files.tree(pattern), pattern);
             return folder == null
                     ? List.of()
@@ -211,9 +219,9 @@ public final class BuildSources implements Closeable {
     }
 
     /** The files of another stage, or of an image. */
-    Origin ofDisk(BuildDisks.Disk disk) throws IOException {
+    Origin ofDisk(DiskConfig disk) throws IOException {
         if (!trees.containsKey(disk)) {
-            opened.add(DiskFolder.open(disks.config(disk)));
+            opened.add(DiskFolder.open(disk));
             trees.put(disk, BuildTree.of(opened.getLast()));
         }
         BuildTree tree = Objects.requireNonNull(trees.get(disk));
@@ -228,7 +236,7 @@ public final class BuildSources implements Closeable {
     }
 
     /**
-     * Downloads a file.
+     * Downloads a file, once in a build.
      *
      * @param checksum the digest that it must have; empty for any
      */
@@ -238,11 +246,15 @@ public final class BuildSources implements Closeable {
                     DockerException.NOT_IMPLEMENTED,
                     "ADD does not clone repositories; use RUN for '%s'.".formatted(word));
         }
-        Path download = disks.newFile();
+        Path download = downloads.get(word);
         URI uri;
         try {
             uri = new URI(word);
-            WebFile.fetch(uri, download, (long) Limit.DOWNLOAD_MEBIBYTES.value() << 20, home);
+            if (download == null) {
+                download = disks.newFile();
+                WebFile.fetch(uri, download, (long) Limit.DOWNLOAD_MEBIBYTES.value() << 20, home);
+                downloads.put(word, download);
+            }
         } catch (URISyntaxException | IOException e) {
             String reason =
                     e instanceof URISyntaxException syntax ? syntax.getReason() : e.getMessage();

@@ -18,6 +18,7 @@ import io.queztl.guests.oci.Account;
 import io.queztl.guests.oci.BuildDisks;
 import io.queztl.guests.oci.DiskFolder;
 import io.queztl.guests.oci.ImageStore;
+import io.queztl.guests.oci.RootDisk;
 import io.queztl.store.vm.PendingFiles;
 import io.queztl.store.vm.StoredDefinition;
 import io.queztl.vmm.config.DiskConfig;
@@ -26,9 +27,13 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -55,9 +60,7 @@ public final class BuildVm {
     /** Where the guest's init looks for {@code stage.sh}. */
     private static final String FUNCTIONS = "/dev/.queztl-build";
 
-    /**
-     * A larger overlay is not copied for each step; it is moved, and the next step gets a new VM.
-     */
+    /** A larger overlay is not copied for each step; the next step gets a new VM. */
     private static final long MOST_COPIED_BYTES = 64 << 20;
 
     /** The status of {@code end_step} if a step has left something in the guest. */
@@ -67,14 +70,20 @@ public final class BuildVm {
 
     private final Containers containers;
     private final BuildDisks disks;
-    private final BuildDisks.Disk lent;
     private final Map<String, @Nullable Object> host;
     private final StepFiles files;
     private final Container container;
     private final boolean hasMounts;
-    private BuildDisks.Disk disk;
+    private DiskConfig disk;
+
+    /** The copies of the overlay that the last step still needs. */
+    private final Deque<Path> copies = new ArrayDeque<>();
+
     private boolean started;
     private boolean usable = true;
+
+    /** The disk around a step. Both are valid until the next step. */
+    record Change(DiskConfig before, DiskConfig after) {}
 
     /**
      * Creates the container.
@@ -88,7 +97,7 @@ public final class BuildVm {
             Containers containers,
             BuildDisks disks,
             String image,
-            BuildDisks.Disk disk,
+            DiskConfig disk,
             Map<String, @Nullable Object> host,
             List<DiskConfig> mounts,
             StepProgram first)
@@ -98,8 +107,6 @@ public final class BuildVm {
         this.disk = disk;
         this.host = host;
         hasMounts = !mounts.isEmpty();
-        BuildDisks.Disk shortened = disks.shortened(disk);
-        lent = shortened;
         files = new StepFiles(disks.newFile(), first.archives());
         List<DiskConfig> devices = new ArrayList<>(mounts);
         devices.add(files.config());
@@ -112,11 +119,11 @@ public final class BuildVm {
         body.put("HostConfig", host);
         container =
                 containers.create(
-                        plain(Path.of(disks.config(lent).location())),
+                        plain(Path.of(disk.location())),
                         new JsonObject(body),
                         devices,
                         folder -> {
-                            disks.lend(shortened, folder);
+                            RootDisk.over(Path.of(disk.location()), disk.format(), folder);
                             ImageStore.writeDefaultMetadata(folder);
                         });
     }
@@ -143,17 +150,16 @@ public final class BuildVm {
     }
 
     /** Whether it can run a step that has no further disks. */
-    boolean continues(BuildDisks.Disk from, Map<String, @Nullable Object> wanted, StepProgram step)
-            throws IOException {
-        return usable && disk.equals(from) && host.equals(wanted) && files.holds(step.archives());
+    boolean continues(Map<String, @Nullable Object> wanted, StepProgram step) throws IOException {
+        return usable && host.equals(wanted) && files.holds(step.archives());
     }
 
     /**
-     * Runs a step, and returns the resulting disk.
+     * Runs a step.
      *
      * @param masks makes a filter for each stream of the output
      */
-    BuildDisks.Disk run(StepProgram step, Supplier<SecretMask> masks, BuildProgress progress)
+    Change run(StepProgram step, Supplier<SecretMask> masks, BuildProgress progress)
             throws DockerException, IOException, InterruptedException {
         usable = false;
         byte[] script = script(step);
@@ -180,19 +186,36 @@ public final class BuildVm {
                     DockerException.FAILED,
                     "cannot write the step's files to its disk; check the host's free space.");
         }
-        Path folder = container.vm().folder();
-        if (status == SPENT || hasMounts || BuildDisks.writtenBytes(folder) > MOST_COPIED_BYTES) {
+        DiskConfig before = disk;
+        DiskConfig overlay = RootDisk.existing(container.vm().folder());
+        Path file = Path.of(overlay.location());
+        if (status == SPENT || hasMounts || Files.size(file) > MOST_COPIED_BYTES) {
             containers.node().stop(container.id(), StopOptions.FORCE);
-            return disks.take(folder, lent);
+            return new Change(before, overlay);
         }
-        disk = disks.copy(folder, lent);
+        deleteCopies(1);
+        copies.add(Files.copy(file, disks.newFile(), StandardCopyOption.REPLACE_EXISTING));
+        disk =
+                new DiskConfig(
+                        copies.getLast().toString(),
+                        overlay.format(),
+                        true,
+                        "",
+                        false,
+                        true,
+                        false);
         usable = true;
-        return disk;
+        return new Change(before, disk);
+    }
+
+    private void deleteCopies(int kept) throws IOException {
+        while (copies.size() > kept) {
+            Files.delete(copies.removeFirst());
+        }
     }
 
     private byte[] script(StepProgram step) throws IOException {
-        Account account =
-                step.user().isEmpty() ? ROOT : Account.find(step.user(), disks.config(disk));
+        Account account = step.user().isEmpty() ? ROOT : Account.find(step.user(), disk);
         VmSpec spec = StoredDefinition.read(container.vm(), container.home()).spec();
         Guest.Image guest = (Guest.Image) spec.guest();
         ImageConfig config =
@@ -292,6 +315,7 @@ public final class BuildVm {
         try {
             containers.remove(container, true);
             files.delete();
+            deleteCopies(0);
         } finally {
             if (interrupted) {
                 Thread.currentThread().interrupt();
@@ -302,6 +326,7 @@ public final class BuildVm {
     /** Removes the containers and secrets of builds that ended with an earlier daemon. */
     public static void removeOrphans(Containers containers) throws IOException {
         StepSecrets.clean(containers.node().home());
+        StepAgents.clean(containers.node().home());
         for (Container container : containers.list()) {
             try {
                 String build = container.labels().get(LABEL);

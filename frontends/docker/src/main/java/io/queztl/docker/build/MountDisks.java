@@ -17,6 +17,7 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -71,8 +72,7 @@ final class MountDisks implements Closeable {
             throw new DockerfileException("the limit is %d cache mounts".formatted(MAX_CACHES));
         }
         if (store.isBusy(byKey.keySet())) {
-            String line = "Waiting for another build that uses the same cache mount\n";
-            progress.output(line.getBytes(StandardCharsets.UTF_8), false);
+            progress.remark("Waiting for another build that uses the same cache mount");
         }
         CacheDisks.Lease held = store.lease(byKey.keySet(), disks);
         lease = held;
@@ -117,8 +117,10 @@ final class MountDisks implements Closeable {
         }
         Path archive = disks.newFile();
         try {
-            files.write(new BufferedOutputStream(Files.newOutputStream(archive), 1 << 16), true);
-            return Path.of(disks.config(disks.of(List.of(archive))).location());
+            files.write(
+                    new BufferedOutputStream(Files.newOutputStream(archive), 1 << 16),
+                    Instant.now());
+            return disks.newDisk(archive);
         } finally {
             Files.delete(archive);
         }
@@ -152,7 +154,7 @@ final class MountDisks implements Closeable {
     }
 
     /** Completes the script, once all disks are added; it is empty if nothing is mounted. */
-    String script(StepSecrets secrets) throws IOException {
+    String script(StepSecrets secrets, StepAgents agents) throws IOException {
         List<String> readOnly = new ArrayList<>();
         for (int i = 0; i < mounts.all().size(); i++) {
             StepMounts.Mount each = mounts.all().get(i);
@@ -163,9 +165,17 @@ final class MountDisks implements Closeable {
                         case CACHE -> caches.get(each.cacheKey()) + "/" + CacheDisks.CONTENT;
                         case SECRET -> secrets.hasFile(i) ? StepSecrets.SERIAL + "/" + i : null;
                         case TMPFS -> size.isEmpty() ? "nosuid" : "nosuid,size=" + size;
-                        case SSH -> null;
+                        case SSH -> agents.socket(i);
                     };
-            if (argument != null) {
+            if (argument != null && each.is(RunMount.Type.SSH)) {
+                line(
+                        "the SSH agent at " + each.target(),
+                        "mount_socket",
+                        argument,
+                        each.target(),
+                        each.flag().owner("uid") + ":" + each.flag().owner("gid"),
+                        Integer.toOctalString(each.flag().mode()));
+            } else if (argument != null) {
                 String function = each.is(RunMount.Type.TMPFS) ? "mount_tmpfs" : "mount_path";
                 line("the mount at " + each.target(), function, argument, each.target());
                 if (!each.flag().isWritable()) {

@@ -29,11 +29,17 @@ record StepMounts(List<Mount> all) {
     }
 
     /**
+     * @param place among the flags of the instruction
      * @param target absolute; empty for a secret that is only a variable
      * @param files what a bind shows, or a new cache begins with; null if there is nothing
      * @param digest of the files; empty without any
      */
-    record Mount(RunMount flag, String target, CopyStep.@Nullable Source files, String digest) {
+    record Mount(
+            RunMount flag,
+            int place,
+            String target,
+            CopyStep.@Nullable Source files,
+            String digest) {
         boolean is(RunMount.Type type) {
             return flag.type() == type;
         }
@@ -50,8 +56,13 @@ record StepMounts(List<Mount> all) {
     static StepMounts of(List<RunMount> flags, StageConfig config, Origins origins)
             throws DockerException, IOException, InterruptedException {
         List<Mount> all = new ArrayList<>();
+        int agents = 0;
         for (RunMount flag : flags) {
             String target = flag.target().isEmpty() ? "" : config.inside(flag.target());
+            if (flag.type() == RunMount.Type.SSH) {
+                target = target.isEmpty() ? "/run/buildkit/ssh_agent." + agents : target;
+                agents++;
+            }
             if (target.matches("/|/dev|/proc|/sys")) {
                 throw new DockerfileException(
                         "--mount: cannot mount over %s; choose another target, or set WORKDIR first"
@@ -59,7 +70,13 @@ record StepMounts(List<Mount> all) {
             }
             boolean hasFiles = flag.type() == RunMount.Type.BIND || !flag.text("from").isEmpty();
             CopyStep.Source files = hasFiles ? files(flag, origins) : null;
-            all.add(new Mount(flag, target, files, files == null ? "" : copy(files, "/").key()));
+            all.add(
+                    new Mount(
+                            flag,
+                            all.size(),
+                            target,
+                            files,
+                            files == null ? "" : copy(files, "/").key()));
         }
         all.sort(Comparator.comparing(Mount::target));
         return new StepMounts(all);

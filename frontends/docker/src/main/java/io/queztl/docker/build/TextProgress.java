@@ -4,14 +4,20 @@ import io.queztl.docker.http.JsonLines;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 
 /** Progress in the words of Docker's classic builder, which some clients parse. */
-record TextProgress(OutputStream out) implements BuildProgress {
+record TextProgress(OutputStream out, Set<String> warned) implements BuildProgress {
     /** Standard error is shown between these two. */
     private static final String RED = "\033[91m";
 
     private static final String PLAIN = "\033[0m";
+
+    TextProgress(OutputStream out) {
+        this(out, new HashSet<>());
+    }
 
     @Override
     public void step(int number, int total, String instruction) throws IOException {
@@ -36,7 +42,9 @@ record TextProgress(OutputStream out) implements BuildProgress {
 
     @Override
     public void warning(String text) throws IOException {
-        write("[Warning] " + text + "\n");
+        if (warned.add(text)) {
+            write("[Warning] " + text + "\n");
+        }
     }
 
     private void write(String text) throws IOException {

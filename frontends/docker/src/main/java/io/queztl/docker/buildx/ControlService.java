@@ -2,7 +2,7 @@ package io.queztl.docker.buildx;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.QueztlVersion;
-import io.queztl.devices.net.user.UserNetworkOptions;
+import io.queztl.docker.build.CachePrune;
 import io.queztl.docker.build.CacheRecord;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.dockerfile.DockerfileException;
@@ -12,17 +12,23 @@ import io.queztl.docker.grpc.GrpcServer;
 import io.queztl.docker.grpc.IncomingCall;
 import io.queztl.docker.grpc.Message;
 import io.queztl.docker.http.DockerException;
-import io.queztl.guests.oci.StepStore;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
-import java.util.stream.IntStream;
+import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /** BuildKit's services {@code Control} and {@code LLBBridge}, as far as builds need them. */
 record ControlService(
-        Containers containers, Rendezvous<GrpcClient> sessions, Rendezvous<Solve> solves)
+        Containers containers,
+        Builder builder,
+        Rendezvous<GrpcClient> sessions,
+        Rendezvous<Solve> solves,
+        RecentResults results)
         implements GrpcServer.Service {
     private static final String CONTROL = "moby.buildkit.v1.Control/";
     private static final String GATEWAY = "moby.buildkit.v1.frontend.LLBBridge/";
@@ -42,9 +48,14 @@ record ControlService(
                     "gateway.solve.evaluate",
                     "gateway.evaluate");
 
-    /** What buildx checks for before it looks for a policy in a remote context. */
+    /**
+     * What buildx checks for before it sends some options, or looks for a policy in a remote
+     * context.
+     */
     private static final List<String> LLB_CAPABILITIES =
             List.of(
+                    "exporter.multiple",
+                    "gc.freespacefilter",
                     "constraints",
                     "platform",
                     "meta.description",
@@ -62,6 +73,13 @@ record ControlService(
     /** The client puts this label's value in the place of {@code host-gateway}. */
     private static final String GATEWAY_LABEL =
             "org.mobyproject.buildkit.worker.moby.host-gateway-ip";
+
+    /**
+     * Without this label, buildx refuses several platforms and most types of {@code --cache-to}.
+     */
+    private static final String SNAPSHOTTER_LABEL = "org.mobyproject.buildkit.worker.snapshotter";
+
+    private static final Pattern FILTER = Pattern.compile("(id|type)(==|!=|~=)\"?([\\w.-]*)\"?");
 
     @Override
     public void handle(IncomingCall call) throws IOException, InterruptedException {
@@ -119,7 +137,7 @@ record ControlService(
 
     private Message solve(Message request)
             throws DockerException, IOException, InterruptedException {
-        Solve solve = new Solve(containers, sessions, request);
+        Solve solve = new Solve(this, request);
         solves.add(solve.id(), solve);
         try {
             return solve.run();
@@ -137,7 +155,8 @@ record ControlService(
     private static Message worker() {
         return new Message()
                 .add(1, "queztl")
-                .put(2, GATEWAY_LABEL, UserNetworkOptions.DEFAULT.gateway())
+                .put(2, GATEWAY_LABEL, SolveOptions.HOST_GATEWAY)
+                .put(2, SNAPSHOTTER_LABEL, "queztl")
                 .add(3, new Message().add(1, "amd64").add(2, "linux"))
                 .add(5, version());
     }
@@ -151,12 +170,36 @@ record ControlService(
     }
 
     private Message usage(Message request) throws DockerException, IOException {
-        if (!request.text(1).isEmpty()) {
-            throw DockerException.invalid("the build cache cannot be filtered; remove --filter.");
-        }
         Message response = new Message();
-        CacheRecord.list(containers.images().steps()).forEach(each -> response.add(1, usage(each)));
+        CacheRecord.list(containers.node().home()).stream()
+                .filter(filters(request))
+                .forEach(each -> response.add(1, usage(each)));
         return response;
+    }
+
+    /** An entry must match one filter of a request, and all parts of that. */
+    private static Predicate<CacheRecord> filters(Message request) throws DockerException {
+        Predicate<CacheRecord> any = _ -> request.texts(1).isEmpty();
+        for (String filter : request.texts(1)) {
+            Predicate<CacheRecord> all = _ -> true;
+            for (String part : SolveOptions.list(filter)) {
+                Matcher found = FILTER.matcher(part);
+                if (!found.matches()) {
+                    throw DockerException.invalid(
+                            "invalid filter '%s': expected until, id or type."
+                                    .formatted(DockerfileException.shown(part)));
+                }
+                all =
+                        all.and(each -> {
+                            String value = found.group(1).equals("id") ? each.id() : each.type();
+                            return found.group(2).equals("~=")
+                                    ? value.contains(found.group(3))
+                                    : value.equals(found.group(3)) == found.group(2).equals("==");
+                        });
+            }
+            any = any.or(all);
+        }
+        return any;
     }
 
     /** {@code UsageRecord}: id, size, created, last used, count of uses, type. */
@@ -171,17 +214,18 @@ record ControlService(
     }
 
     private void prune(IncomingCall call) throws DockerException, IOException {
-        // PruneRequest: filter, all, and then an age and three sizes.
+        // PruneRequest: filters, all, an age, and the reserved, largest and free space.
         Message request = call.request();
-        if (!request.text(1).isEmpty()
-                || IntStream.rangeClosed(3, 6).anyMatch(field -> request.number(field) != 0)) {
-            throw DockerException.invalid(
-                    "the build cache is deleted only as a whole; remove --filter and the options for space.");
-        }
-        StepStore store = containers.images().steps();
-        List<CacheRecord> deleted = CacheRecord.list(store);
-        store.clear();
-        for (CacheRecord each : deleted) {
+        CachePrune prune =
+                new CachePrune(
+                        request.number(3) == 0
+                                ? Instant.MAX
+                                : Instant.now().minusNanos(request.number(3)),
+                        filters(request),
+                        request.number(4),
+                        request.number(5),
+                        request.number(6));
+        for (CacheRecord each : prune.run(containers)) {
             call.send(usage(each));
         }
     }

@@ -6,7 +6,7 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * The only LLB {@code Definition} that the engine knows: an image, by its id. The client gets it
+ * The only LLB {@code Definition} that the engine knows: an image, by its name. The client gets it
  * with each result, and sends it back when another target of the same bake builds on that result.
  */
 final class ImageDefinition {
@@ -21,8 +21,8 @@ final class ImageDefinition {
 
     private ImageDefinition() {}
 
-    static Message of(String id) {
-        Message source = new Message().add(SOURCE, new Message().add(1, SCHEME + id));
+    static Message of(String name) {
+        Message source = new Message().add(SOURCE, new Message().add(1, SCHEME + name));
         String digest = Digest.of(source.encoded());
         // The last operation only names the result. The client insists on metadata, even if empty.
         Message last = new Message().add(INPUTS, new Message().add(1, digest));

@@ -1,12 +1,11 @@
 package io.queztl.docker.buildx;
 
-import io.queztl.api.spec.ImageReference;
 import io.queztl.base.CommandException;
-import io.queztl.docker.build.Build;
 import io.queztl.docker.build.BuildContext;
+import io.queztl.docker.build.BuildJob;
 import io.queztl.docker.build.BuildOptions;
 import io.queztl.docker.build.BuildSources;
-import io.queztl.docker.container.Containers;
+import io.queztl.docker.build.BuiltImage;
 import io.queztl.docker.dockerfile.DockerfileException;
 import io.queztl.docker.dockerfile.Instruction;
 import io.queztl.docker.grpc.GrpcClient;
@@ -14,8 +13,7 @@ import io.queztl.docker.grpc.GrpcException;
 import io.queztl.docker.grpc.IncomingCall;
 import io.queztl.docker.grpc.Message;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.image.StoredImages;
-import io.queztl.guests.oci.BuildDisks;
+import io.queztl.docker.image.ClientLogins;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.HashMap;
@@ -31,10 +29,10 @@ import org.jspecify.annotations.Nullable;
  * One build of a client. It consists of four calls, each on its own thread:
  *
  * <pre>
- * Control.Solve     run: waits for Return, then names the image -----------------|
+ * Control.Solve     run: waits for Return, then exports the result --------------|
  * Control.Status    report: carries the progress --------------------------------|
- * LLBBridge.Solve      build: builds the image ----|
- * LLBBridge.Return                                  returned: the image or an error
+ * LLBBridge.Solve      build: builds the images ---|
+ * LLBBridge.Return                                  returned: the result or an error
  * </pre>
  *
  * A client that only wants to know the capabilities leaves out the third.
@@ -42,9 +40,6 @@ import org.jspecify.annotations.Nullable;
 final class Solve {
     private static final String FRONTEND = "dockerfile.v0";
     private static final int STATUS_SECONDS = 30;
-
-    /** The exporters that send files to the client. */
-    private static final String FILES = "local|tar";
 
     // Fields of Control's SolveRequest.
     private static final int REF = 1;
@@ -55,30 +50,27 @@ final class Solve {
     private static final int DIRECT_FRONTEND = 6;
     private static final int CACHE = 8;
     private static final int SOURCE_POLICY = 12;
+    private static final int EXPORTERS = 13;
     private static final int POLICY_SESSION = 15;
-
-    // Fields of CacheOptions.
-    private static final int CACHE_EXPORTS = 4;
 
     // Fields of the gateway's SolveRequest.
     private static final int GATEWAY_DEFINITION = 1;
     private static final int GATEWAY_FRONTEND = 2;
 
-    private final Containers containers;
-    private final Rendezvous<GrpcClient> sessions;
+    private final ControlService service;
     private final Message request;
     private final StatusStream status;
     private final BlockingQueue<Message> returned = new ArrayBlockingQueue<>(1);
     private final CountDownLatch reporting = new CountDownLatch(1);
     private final CountDownLatch over = new CountDownLatch(1);
-    private volatile StoredImages.@Nullable Stored image;
 
-    /** The ids of the images before a build that is to leave none. */
-    private volatile List<String> earlier = List.of();
+    private @Nullable Result result; // guarded by this
 
-    Solve(Containers containers, Rendezvous<GrpcClient> sessions, Message request) {
-        this.containers = containers;
-        this.sessions = sessions;
+    /** The images, with the job that holds their layers. */
+    private record Result(BuildJob job, List<BuiltImage> images) {}
+
+    Solve(ControlService service, Message request) {
+        this.service = service;
         this.request = request;
         status = new StatusStream(id());
     }
@@ -100,12 +92,22 @@ final class Solve {
                 Message error = end.message(2);
                 throw new GrpcException((int) Math.max(1, error.number(1)), error.text(2));
             }
-            StoredImages.Stored built = image;
-            return built == null || request.text(EXPORTER).isEmpty()
-                    ? new Message()
-                    : request.text(EXPORTER).matches(FILES) ? exportFiles(built) : export(built);
+            return export();
         } finally {
             over.countDown();
+            keep(null);
+        }
+    }
+
+    /** Replaces the result. One that comes after the end is released at once. */
+    private synchronized void keep(@Nullable Result next) throws IOException {
+        Result last = result;
+        result = next;
+        if (last != null) {
+            last.job.close();
+        }
+        if (next != null && over.getCount() == 0) {
+            keep(null);
         }
     }
 
@@ -123,43 +125,40 @@ final class Solve {
         return DockerException.invalid("source policies are not supported; remove the policy.");
     }
 
-    private Message export(StoredImages.Stored built) throws IOException {
-        List<String> tags = SolveOptions.list(request.map(EXPORTER_OPTIONS).get("name"));
-        status.begin("exporting to image");
-        status.done("writing image " + built.id());
-        List<String> names = Build.tag(containers.images(), built, tags);
-        for (String name : names) {
-            status.done("naming to " + name);
-        }
-        status.end("");
-        return new Message()
-                .put(1, "containerimage.digest", built.id())
-                .put(1, "containerimage.config.digest", built.id())
-                .put(1, "image.name", String.join(",", names));
+    /** Older clients have one, in fields of their own. */
+    private List<Target> outputs() throws IOException {
+        return request.has(EXPORTERS) || request.text(EXPORTER).isEmpty()
+                ? Target.all(request, EXPORTERS)
+                : List.of(new Target(request.text(EXPORTER), request.map(EXPORTER_OPTIONS)));
     }
 
-    private Message exportFiles(StoredImages.Stored built)
-            throws IOException, InterruptedException {
-        status.begin("exporting to client");
-        try {
-            FileExport.send(
-                    built.image(),
-                    request.text(EXPORTER).equals("tar"),
-                    sessions.await(request.text(SESSION)));
-        } finally {
-            for (String name : earlier.contains(built.id()) ? List.<String>of() : built.names()) {
-                if (name.matches(StoredImages.UNNAMED)) {
-                    containers.images().store().remove(ImageReference.parse(name));
-                }
-            }
+    private GrpcClient session() throws GrpcException, InterruptedException {
+        return service.sessions().await(request.text(SESSION));
+    }
+
+    private synchronized Message export()
+            throws DockerException, IOException, InterruptedException {
+        Message response = new Message();
+        if (!(result instanceof Result(BuildJob job, List<BuiltImage> images))) {
+            return response;
         }
-        status.end("");
-        return new Message();
+        try {
+            new Exports(job, images, session(), status)
+                    .all(outputs(), service.builder().storesImages())
+                    .forEach((name, value) -> response.put(1, name, value));
+            new CacheTargets(request.message(CACHE), session(), job, status)
+                    .export(images)
+                    .forEach((name, value) -> response.put(1, name, value));
+        } catch (CommandException | DockerException | IOException e) {
+            status.end(String.valueOf(e.getMessage()));
+            throw e;
+        }
+        return response;
     }
 
     /** Sends the progress on a call until the build is over. */
     void report(IncomingCall call) throws InterruptedException {
-        status.sendTo(call);
+        status.sendTo(call::send);
         reporting.countDown();
         try {
             over.await();
@@ -172,7 +171,7 @@ final class Solve {
         boolean _ = returned.offer(end); // only the first counts
     }
 
-    /** Builds the image, and returns the gateway's {@code SolveResponse}. */
+    /** Builds the images, and returns the gateway's {@code SolveResponse}. */
     Message build(Message solve) throws DockerException, IOException, InterruptedException {
         if (ImageDefinition.isRemote(solve.message(GATEWAY_DEFINITION))) {
             // buildx looks for a policy in a remote context. The build refuses one that has it.
@@ -183,11 +182,6 @@ final class Solve {
         if (!solve.text(GATEWAY_FRONTEND).equals(FRONTEND)) {
             throw notDockerfile();
         }
-        if (!request.text(EXPORTER).matches("|moby|image|" + FILES)) {
-            throw DockerException.invalid(
-                    "--output type=%s is not supported; use type=local or type=tar, or export the image with 'docker save'."
-                            .formatted(DockerfileException.shown(request.text(EXPORTER))));
-        }
         SolveOptions options = SolveOptions.of(solve);
         // The client cannot look into an archive, so it always offers a policy for one.
         if (request.bytes(SOURCE_POLICY).length > 0
@@ -195,57 +189,60 @@ final class Solve {
             throw hasPolicy();
         }
         awaitStatusCall();
-        StoredImages.Stored built;
+        Session session = new Session(session(), ClientLogins.NONE);
+        BuildJob job = new BuildJob(service.containers(), session);
+        List<BuiltImage> images = null;
         try {
-            if (request.text(EXPORTER).matches(FILES)) {
-                earlier = containers.images().list().stream().map(StoredImages.Stored::id).toList();
-            }
-            built = build(options);
-            status.end("");
+            images = build(options, session, job);
         } catch (CommandException | DockerException | DockerfileException | IOException e) {
             status.end(String.valueOf(e.getMessage()));
             throw e;
+        } finally {
+            if (images == null) {
+                job.close();
+            }
         }
-        image = built;
+        keep(new Result(job, images));
+        status.end("");
         // SolveResponse: a Result that is one Ref (id, definition).
-        Message reference = new Message().add(1, built.id()).add(2, ImageDefinition.of(built.id()));
+        String name = service.results().add(images);
+        Message reference = new Message().add(1, name).add(2, ImageDefinition.of(name));
         return new Message().add(3, new Message().add(3, reference));
     }
 
-    private StoredImages.Stored build(SolveOptions options)
+    private List<BuiltImage> build(SolveOptions options, Session session, BuildJob job)
             throws DockerException, IOException, InterruptedException {
-        Session session = new Session(sessions.await(request.text(SESSION)));
-        try (BuildDisks disks = BuildDisks.in(containers.images().steps());
-                BuildSources sources = new BuildSources(disks, containers.node().home())) {
-            Map<String, BuildContext> folders = new HashMap<>();
-            for (Map.Entry<String, String> each : options.folders().entrySet()) {
-                folders.put(each.getKey(), folder(each.getValue(), options, sources));
-            }
-            BuildOptions all = options.forBuilder(folders);
-            status.begin("[internal] load build definition from " + options.dockerfile());
-            if (request.message(CACHE).has(CACHE_EXPORTS)) {
-                status.warning("--cache-to is not applied: the build cache stays on this host.");
-            }
-            List<Instruction> file;
-            if (!options.url().isEmpty()) {
-                file = sources.fetch(options.url(), options.dockerfile());
-            } else if (options.upload().isEmpty()) {
-                ClientFolder context = folder("context", options, sources);
-                file =
-                        folder("dockerfile", options, sources)
-                                .dockerfile(options.dockerfile(), context);
-                sources.context(context);
-            } else {
-                try (InputStream archive = session.upload(options.upload())) {
-                    file = sources.receive(archive, options.dockerfile());
-                }
-            }
-            if (options.all().containsKey("context")
-                    && sources.has(options.dockerfile() + ".rego")) {
-                throw hasPolicy();
-            }
-            return new Build(containers, disks, sources, all, session, status).run(file);
+        BuildSources sources = job.sources();
+        Map<String, BuildContext> folders = new HashMap<>();
+        for (Map.Entry<String, String> each : options.folders().entrySet()) {
+            folders.put(each.getKey(), folder(each.getValue(), options, sources));
         }
+        status.begin("[internal] load build definition from " + options.dockerfile());
+        CacheTargets caches =
+                new CacheTargets(request.message(CACHE), session.connection(), job, status);
+        BuildOptions all =
+                options.forBuilder(
+                        service.builder(),
+                        folders,
+                        service.results(),
+                        caches.options(options::isCached));
+        Exports.check(outputs(), all.platforms().size(), service.builder().storesImages());
+        List<Instruction> file;
+        if (!options.url().isEmpty()) {
+            file = sources.fetch(options.url(), options.dockerfile());
+        } else if (options.upload().isEmpty()) {
+            ClientFolder context = folder("context", options, sources);
+            file = folder("dockerfile", options, sources).dockerfile(options.dockerfile(), context);
+            sources.context(context);
+        } else {
+            try (InputStream archive = session.upload(options.upload())) {
+                file = sources.receive(archive, options.dockerfile());
+            }
+        }
+        if (options.all().containsKey("context") && sources.has(options.dockerfile() + ".rego")) {
+            throw hasPolicy();
+        }
+        return job.run(file, Exports.adjusted(all, outputs()), status);
     }
 
     /** Targets of one bake that have the same folder share a session for it. */
@@ -253,6 +250,6 @@ final class Solve {
             throws GrpcException, InterruptedException {
         String session =
                 options.all().getOrDefault("local-sessionid:" + name, request.text(SESSION));
-        return new ClientFolder(sessions.await(session), name, sources.spool());
+        return new ClientFolder(service.sessions().await(session), name, sources.spool());
     }
 }

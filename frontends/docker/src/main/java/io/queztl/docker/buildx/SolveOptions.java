@@ -1,7 +1,9 @@
 package io.queztl.docker.buildx;
 
+import io.queztl.devices.net.user.UserNetworkOptions;
 import io.queztl.docker.build.BuildContext;
 import io.queztl.docker.build.BuildOptions;
+import io.queztl.docker.build.CacheOptions;
 import io.queztl.docker.dockerfile.DockerfileException;
 import io.queztl.docker.grpc.Message;
 import io.queztl.docker.http.DockerException;
@@ -19,6 +21,9 @@ import org.jspecify.annotations.Nullable;
 
 /** The options that a client gives to BuildKit's Dockerfile frontend. */
 record SolveOptions(Map<String, String> all) {
+    /** The address that clients put in the place of {@code host-gateway}. */
+    static final String HOST_GATEWAY = UserNetworkOptions.DEFAULT.gateway();
+
     // Fields of the gateway's SolveRequest.
     private static final int OPTIONS = 3;
     private static final int INPUTS = 13;
@@ -34,6 +39,7 @@ record SolveOptions(Map<String, String> all) {
             Pattern.compile(
                     "filename|target|platform|no-cache|image-resolve-mode|force-network-mode"
                             + "|add-hosts|shm-size|ulimit|context|dockerfilekey|frontend\\.caps"
+                            + "|cache-imports|cache-from"
                             + "|(build-arg|label|context|input-metadata|local-sessionid|sharedkey|vcs):.*",
                     Pattern.DOTALL);
 
@@ -94,7 +100,12 @@ record SolveOptions(Map<String, String> all) {
     }
 
     /** Translates the options, and refuses those that would make another result. */
-    BuildOptions forBuilder(Map<String, BuildContext> folders) throws DockerException {
+    BuildOptions forBuilder(
+            Builder builder,
+            Map<String, BuildContext> folders,
+            RecentResults results,
+            CacheOptions cache)
+            throws DockerException {
         if (all.containsKey("requestid")) {
             throw DockerException.invalid(
                     "--call and --check are not supported; remove the option.");
@@ -102,19 +113,27 @@ record SolveOptions(Map<String, String> all) {
         if (!url().isEmpty() && all.containsKey("dockerfilekey")) {
             throw remote("a local Dockerfile with a URL as the context");
         }
-        BuildOptions.requireThisPlatform(text("platform"));
-        boolean noCache = all.containsKey("no-cache");
-        List<String> uncached = list(text("no-cache").toLowerCase(Locale.ROOT));
+        Map<String, String> images = images();
         return new BuildOptions(
                 group("build-arg:"),
                 group("label:"),
                 text("target"),
-                stage -> !noCache || !uncached.isEmpty() && !uncached.contains(stage),
-                text("image-resolve-mode").equals("pull"),
-                images(),
-                folders,
-                host(),
-                warnings());
+                BuildOptions.platforms(text("platform")),
+                cache,
+                new BuildOptions.Names(
+                        text("image-resolve-mode").equals("pull"),
+                        images,
+                        results.named(images.values()),
+                        folders),
+                BuildOptions.Layers.AS_BUILT,
+                host(builder),
+                warnings(builder));
+    }
+
+    /** Whether the stage with a name may use the results of earlier builds. */
+    boolean isCached(String stage) {
+        List<String> uncached = list(text("no-cache").toLowerCase(Locale.ROOT));
+        return !all.containsKey("no-cache") || !uncached.isEmpty() && !uncached.contains(stage);
     }
 
     private static DockerException remote(String what) {
@@ -139,14 +158,19 @@ record SolveOptions(Map<String, String> all) {
         return images;
     }
 
-    private Map<String, @Nullable Object> host() throws DockerException {
-        Map<String, @Nullable Object> host = new LinkedHashMap<>();
+    private Map<String, @Nullable Object> host(Builder builder) throws DockerException {
+        Map<String, @Nullable Object> host = new LinkedHashMap<>(builder.host());
         if (text("force-network-mode").equals("none")) {
             host.put("NetworkMode", "none");
         }
         host.put(
                 "ExtraHosts",
-                list(text("add-hosts")).stream().map(each -> each.replaceFirst("=", ":")).toList());
+                list(text("add-hosts")).stream()
+                        .map(each ->
+                                each.replaceFirst(
+                                        "=" + Pattern.quote(HOST_GATEWAY) + "$", "=host-gateway"))
+                        .map(each -> each.replaceFirst("=", ":"))
+                        .toList());
         if (text("shm-size").matches("[0-9]{1,18}")) {
             host.put("ShmSize", Long.valueOf(text("shm-size")));
         } else if (!text("shm-size").isEmpty()) {
@@ -168,17 +192,14 @@ record SolveOptions(Map<String, String> all) {
         return host;
     }
 
-    private List<String> warnings() {
-        List<String> warnings = new ArrayList<>();
+    private List<String> warnings(Builder builder) {
+        List<String> warnings = new ArrayList<>(builder.warnings());
         if (text("force-network-mode").equals("host")) {
             warnings.add(
                     "--network host is not applied: each RUN is a VM with a network of its own.");
         }
-        if (all.containsKey("cache-imports")) {
-            warnings.add("--cache-from is not applied: only this host's build cache is used.");
-        }
         for (String name : new TreeMap<>(all).keySet()) {
-            if (!KNOWN.matcher(name).matches() && !name.matches("cache-imports|cache-from")) {
+            if (!KNOWN.matcher(name).matches()) {
                 warnings.add(
                         "the option '%s' is not applied; leave it out."
                                 .formatted(DockerfileException.shown(name)));

@@ -3,11 +3,13 @@ package io.queztl.docker.buildx;
 import io.queztl.api.request.Failures;
 import io.queztl.api.spec.Digest;
 import io.queztl.docker.build.BuildProgress;
-import io.queztl.docker.grpc.IncomingCall;
+import io.queztl.docker.build.Platform;
 import io.queztl.docker.grpc.Message;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
+import java.util.HashSet;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Progress as BuildKit's {@code StatusResponse}s, in which each instruction is a vertex. */
@@ -19,13 +21,22 @@ final class StatusStream implements BuildProgress {
     private static final int WARNINGS = 4;
 
     private final String build;
-    private volatile @Nullable IncomingCall call;
+    private final Set<String> warned = new HashSet<>();
+    private volatile @Nullable Receiver receiver;
+
+    private String platform = "";
 
     // The current vertex.
     private int number;
     private String name = "";
     private @Nullable Instant started;
     private boolean cached;
+
+    /** Carries the messages to the client. */
+    @FunctionalInterface
+    interface Receiver {
+        void send(Message status) throws IOException;
+    }
 
     /**
      * @param build its id, which keeps its vertexes apart from those of other builds
@@ -34,13 +45,13 @@ final class StatusStream implements BuildProgress {
         this.build = build;
     }
 
-    /** Sets the call that carries the progress; without one it is dropped. */
-    void sendTo(@Nullable IncomingCall target) {
-        call = target;
+    /** Sets what carries the progress; without one it is dropped. */
+    void sendTo(@Nullable Receiver target) {
+        receiver = target;
     }
 
     private void send(int field, Message message) throws IOException {
-        IncomingCall target = call;
+        Receiver target = receiver;
         if (target != null) {
             target.send(new Message().add(field, message));
         }
@@ -89,7 +100,12 @@ final class StatusStream implements BuildProgress {
 
     @Override
     public void step(int step, int total, String instruction) throws IOException {
-        begin("[%d/%d] %s".formatted(step, total, instruction));
+        begin("[%s%d/%d] %s".formatted(platform, step, total, instruction));
+    }
+
+    @Override
+    public void platform(Platform next) {
+        platform = next + " ";
     }
 
     @Override
@@ -117,6 +133,8 @@ final class StatusStream implements BuildProgress {
     @Override
     public synchronized void warning(String text) throws IOException {
         // VertexWarning: vertex, level, summary.
-        send(WARNINGS, new Message().add(1, digest()).add(2, 1).add(3, text));
+        if (warned.add(text)) {
+            send(WARNINGS, new Message().add(1, digest()).add(2, 1).add(3, text));
+        }
     }
 }

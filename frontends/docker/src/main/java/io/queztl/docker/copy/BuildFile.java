@@ -4,7 +4,6 @@ import io.queztl.guests.oci.DiskFolder;
 import io.queztl.images.ext4.Ext4Reader;
 import io.queztl.images.tree.FileNode;
 import java.io.IOException;
-import java.time.Instant;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
@@ -18,9 +17,12 @@ public final class BuildFile {
         STORED,
         /** A folder that an archive does not list, although it has files in it. */
         IMPLIED,
-        /** An instruction whose result is not on the stage's disk yet. */
+        /** The instruction whose layer is being made. */
         CHANGED
     }
+
+    /** The time of a file that an instruction invents, until it is written. */
+    static final long NOW = Long.MIN_VALUE;
 
     private static final int FOLDER_MODE = 0755;
 
@@ -54,7 +56,7 @@ public final class BuildFile {
     }
 
     private static FileNode now(FileNode node) {
-        return node.changed(Instant.now().getEpochSecond(), 0);
+        return node.changed(NOW, 0);
     }
 
     /** The root of a disk, which must stay open while the tree is used. */

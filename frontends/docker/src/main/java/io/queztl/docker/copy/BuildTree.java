@@ -24,7 +24,6 @@ public final class BuildTree {
     static final int MAX_PATH = 4095;
     static final int MAX_NAME = 255;
 
-    private static final int BLOCK = 4096;
     private static final int MAX_LINKS = 40;
     private static final int MAX_MATCHES = 1_000_000;
 
@@ -141,21 +140,6 @@ public final class BuildTree {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         file.content().copy(bytes);
         return bytes.toByteArray();
-    }
-
-    /** Whether all regular files together have at most so many bytes, a block for each included. */
-    public boolean isSmallerThan(long bytes) throws IOException {
-        long left = bytes;
-        Deque<BuildFile> folders = new ArrayDeque<>(List.of(root));
-        while (!folders.isEmpty() && left >= 0) {
-            for (BuildFile each : folders.pop().children().values()) {
-                left -= BLOCK + Math.clamp(each.node().size(), 0, bytes);
-                if (each.isFolder()) {
-                    folders.push(each);
-                }
-            }
-        }
-        return left >= 0;
     }
 
     /** Removes the unused folders that were added for guests, such as {@code /run}. */

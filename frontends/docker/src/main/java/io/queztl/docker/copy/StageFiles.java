@@ -1,13 +1,14 @@
 package io.queztl.docker.copy;
 
-import io.queztl.base.process.ShellText;
 import io.queztl.docker.dockerfile.DockerfileException;
 import io.queztl.guests.oci.DiskFolder;
 import io.queztl.guests.oci.TarAttributes;
 import io.queztl.images.tree.FileNode;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.util.ArrayList;
+import java.time.Instant;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -15,7 +16,7 @@ import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 
 /**
- * The files of a stage: those of its disk, and the changes that instructions have made since. The
+ * The files of a stage: those of its disk, and the changes that an instruction has made. The
  * archive that it writes has each path once and no symbolic link on any path, so the result does
  * not depend on who unpacks it.
  */
@@ -24,7 +25,6 @@ public final class StageFiles {
 
     private final BuildTree tree;
     private int changes;
-    private boolean kindChanged;
 
     /** Begins with the files of a tree, which it then changes. */
     public StageFiles(BuildTree tree) {
@@ -38,11 +38,6 @@ public final class StageFiles {
     /** Whether any step has changed a file. */
     public boolean isChanged() {
         return changes > 0;
-    }
-
-    /** Whether a file has replaced a folder or the reverse, which BusyBox's tar cannot do. */
-    public boolean needsNewDisk() {
-        return kindChanged;
     }
 
     /** The folder at a path. Missing folders are created; existing ones stay as they are. */
@@ -73,8 +68,7 @@ public final class StageFiles {
             throw BuildTree.tooLong(List.of(name));
         }
         count();
-        BuildFile old = folder.children().put(name, file);
-        kindChanged |= old != null && old.isFolder() != file.isFolder();
+        folder.children().put(name, file);
     }
 
     /** Changes the owner, mode and time of a folder. */
@@ -86,43 +80,66 @@ public final class StageFiles {
     private void count() {
         if (++changes > MAX_CHANGES) {
             throw new DockerfileException(
-                    "consecutive COPY and ADD instructions write more than the limit of %d files"
+                    "the instruction writes more than the limit of %d files"
                             .formatted(MAX_CHANGES));
         }
     }
 
     /**
-     * Writes a tar archive for the root of a disk, and closes the stream.
+     * Writes the changes as a layer, and closes the stream. The folders above them are included,
+     * since other engines would give them default owners and modes.
      *
-     * @param all whether unchanged files are written too
+     * @param now the time of the files that were invented
      */
-    public void write(OutputStream out, boolean all) throws IOException {
+    public void write(OutputStream out, Instant now) throws IOException {
         Map<Object, String> firstNames = new HashMap<>();
+        Deque<Map.Entry<String, BuildFile>> unwritten = new ArrayDeque<>();
         try (TarArchiveOutputStream tar = DiskFolder.archive(out)) {
-            if (all && tree.root().origin() == BuildFile.Origin.STORED) {
-                write(tar, ".", tree.root(), firstNames);
-            }
             BuildTree.walk(
                     tree.root(),
                     "",
-                    all,
+                    false,
                     (path, file) -> {
-                        if (all || file.origin() == BuildFile.Origin.CHANGED) {
-                            write(tar, path, file, firstNames);
+                        while (!unwritten.isEmpty()
+                                && !path.startsWith(unwritten.getLast().getKey() + "/")) {
+                            unwritten.removeLast();
+                        }
+                        unwritten.addLast(Map.entry(path, file));
+                        while (belongs(path, file) && !unwritten.isEmpty()) {
+                            Map.Entry<String, BuildFile> next = unwritten.removeFirst();
+                            write(tar, next.getKey(), next.getValue(), firstNames, now);
                         }
                     });
         }
     }
 
+    /** An archive cannot hold a socket. */
+    private static boolean belongs(String path, BuildFile file) {
+        if (file.origin() != BuildFile.Origin.CHANGED
+                || file.node().kind() == FileNode.Kind.SOCKET) {
+            return false;
+        }
+        if (("/" + path).contains("/.wh.")) {
+            throw new DockerfileException(
+                    "cannot add %s: in a layer, a name that begins with .wh. deletes a file; rename it, or list it in .dockerignore"
+                            .formatted(BuildTree.shown(List.of(path))));
+        }
+        return true;
+    }
+
     private static void write(
-            TarArchiveOutputStream tar, String path, BuildFile file, Map<Object, String> firstNames)
+            TarArchiveOutputStream tar,
+            String path,
+            BuildFile file,
+            Map<Object, String> firstNames,
+            Instant now)
             throws IOException {
         FileNode node = file.node();
-        if (node.kind() == FileNode.Kind.SOCKET) {
-            return;
-        }
         String first = file.isLink() ? null : firstNames.putIfAbsent(file.identity(), path);
         TarArchiveEntry entry = DiskFolder.entry(path, node, first);
+        if (node.seconds() == BuildFile.NOW) {
+            entry.setModTime(now.getEpochSecond() * 1000);
+        }
         if (!entry.isLink()) {
             TarAttributes.write(node.attributes(), tar);
         }
@@ -131,41 +148,5 @@ public final class StageFiles {
             file.content().copy(tar);
         }
         tar.closeArchiveEntry();
-    }
-
-    /**
-     * Shell commands that give the new symbolic links their owners, which BusyBox's tar does not
-     * do. There are none if all links are root's.
-     *
-     * @param chown the command that changes owners
-     */
-    public List<String> linkOwnerCommands(String chown) throws IOException {
-        Map<String, StringBuilder> lines = new HashMap<>();
-        List<String> commands = new ArrayList<>();
-        BuildTree.walk(
-                tree.root(),
-                "/",
-                false,
-                (path, file) -> {
-                    FileNode node = file.node();
-                    if (file.isLink()
-                            && file.origin() == BuildFile.Origin.CHANGED
-                            && (node.user() != 0 || node.group() != 0)) {
-                        String owner =
-                                Integer.toUnsignedString(node.user())
-                                        + ":"
-                                        + Integer.toUnsignedString(node.group());
-                        StringBuilder line =
-                                lines.computeIfAbsent(
-                                        owner, _ -> new StringBuilder(chown + " -h " + owner));
-                        line.append(' ').append(ShellText.quoted(path));
-                        if (line.length() > Short.MAX_VALUE) {
-                            commands.add(line.toString());
-                            lines.remove(owner);
-                        }
-                    }
-                });
-        lines.values().forEach(line -> commands.add(line.toString()));
-        return commands;
     }
 }

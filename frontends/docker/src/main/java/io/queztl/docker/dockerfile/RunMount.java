@@ -163,10 +163,10 @@ public record RunMount(Type type, Map<String, String> options) {
         return type != Type.SECRET && (options.containsKey("ro") ? !flag("ro") : type != Type.BIND);
     }
 
-    /** The permissions of a secret, or of the folder of a new cache. */
+    /** The permissions of a secret or an agent's socket, or of the folder of a new cache. */
     public int mode() {
-        return Integer.parseInt(
-                options.getOrDefault("mode", type == Type.SECRET ? "400" : "755"), 8);
+        String usual = type == Type.SECRET ? "400" : type == Type.SSH ? "600" : "755";
+        return Integer.parseInt(options.getOrDefault("mode", usual), 8);
     }
 
     /** The value of {@code uid} or {@code gid}. */

@@ -7,6 +7,7 @@ public final class GrpcException extends IOException {
     public static final int CANCELLED = 1;
     public static final int UNKNOWN = 2;
     public static final int NOT_FOUND = 5;
+    public static final int ALREADY_EXISTS = 6;
     public static final int UNIMPLEMENTED = 12;
 
     private static final long serialVersionUID = 1L;

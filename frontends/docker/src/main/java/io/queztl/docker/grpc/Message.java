@@ -83,6 +83,13 @@ public final class Message {
         return last(field).toStringUtf8();
     }
 
+    /** A repeated field of strings. */
+    public List<String> texts(int field) {
+        return fields.getField(field).getLengthDelimitedList().stream()
+                .map(ByteString::toStringUtf8)
+                .toList();
+    }
+
     public Message message(int field) throws IOException {
         return new Message(UnknownFieldSet.parseFrom(last(field)));
     }

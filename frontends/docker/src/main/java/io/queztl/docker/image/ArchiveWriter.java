@@ -2,6 +2,7 @@ package io.queztl.docker.image;
 
 import io.queztl.api.spec.ImageReference;
 import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import io.queztl.guests.oci.Blob;
 import io.queztl.guests.oci.DiskFolder;
 import io.queztl.guests.oci.ImageBlobs;
@@ -15,6 +16,7 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
@@ -25,14 +27,14 @@ import org.jspecify.annotations.Nullable;
  * Writes the archive of {@code docker save}. Like that of Docker 25 and later, it is an OCI image
  * layout, which keeps digests, with a {@code manifest.json} for older readers.
  */
-final class ArchiveWriter {
+public final class ArchiveWriter {
     private final Map<String, Blob> blobs = new LinkedHashMap<>();
     private final Set<Map<String, Object>> index = new LinkedHashSet<>();
 
     /** By the digest of the manifest. */
     private final Map<String, Image> images = new LinkedHashMap<>();
 
-    private record Image(ImageBlobs blobs, Set<String> tags) {}
+    private record Image(JsonObject manifest, Set<String> tags) {}
 
     /**
      * Adds an image.
@@ -40,11 +42,28 @@ final class ArchiveWriter {
      * @param name with a tag; null for none
      */
     void add(ImageBlobs image, @Nullable ImageReference name) throws IOException {
-        image.all().forEach(blob -> blobs.putIfAbsent(blob.digest(), blob));
+        image.all().forEach(this::add);
+        list(image.manifest().descriptor(image.mediaType()), name);
+    }
+
+    /** Adds a blob of any kind. */
+    public void add(Blob blob) {
+        blobs.putIfAbsent(blob.digest(), blob);
+    }
+
+    /**
+     * Lists a manifest or an index whose blobs have been added.
+     *
+     * @param descriptor is changed
+     * @param name with a tag; null for none
+     */
+    public void list(Map<String, Object> descriptor, @Nullable ImageReference name)
+            throws IOException {
+        Blob blob = Objects.requireNonNull(blobs.get(String.valueOf(descriptor.get("digest"))));
+        JsonObject document = JsonObject.parseDocument(Files.readAllBytes(blob.file()));
         Image entry =
                 images.computeIfAbsent(
-                        image.manifest().digest(), _ -> new Image(image, new LinkedHashSet<>()));
-        Map<String, Object> descriptor = image.manifest().descriptor(image.mediaType());
+                        blob.digest(), _ -> new Image(document, new LinkedHashSet<>()));
         if (name != null) {
             entry.tags.add(StoredImages.familiar(name.toString()));
             descriptor.put(
@@ -60,7 +79,7 @@ final class ArchiveWriter {
     }
 
     /** Writes the archive, which is the same for the same images, and closes the stream. */
-    void write(OutputStream out) throws IOException {
+    public void write(OutputStream out) throws IOException {
         try (TarArchiveOutputStream tar =
                 DiskFolder.archive(new BufferedOutputStream(out, 1 << 16))) {
             Set<String> folders = new HashSet<>();
@@ -91,16 +110,23 @@ final class ArchiveWriter {
             writeJson(
                     tar,
                     ArchiveIndex.MANIFEST,
-                    images.values().stream().map(ArchiveWriter::line).toList());
+                    images.values().stream()
+                            .filter(each -> each.manifest.isSet("config"))
+                            .map(ArchiveWriter::line)
+                            .toList());
             writeJson(tar, "oci-layout", Map.of("imageLayoutVersion", "1.0.0"));
         }
     }
 
     private static Map<String, Object> line(Image image) {
         Map<String, Object> line = new LinkedHashMap<>();
-        line.put("Config", path(image.blobs.config()));
+        line.put("Config", ArchiveIndex.path(image.manifest.object("config").text("digest")));
         line.put("RepoTags", List.copyOf(image.tags));
-        line.put("Layers", image.blobs.layers().stream().map(ArchiveWriter::path).toList());
+        line.put(
+                "Layers",
+                image.manifest.objects("layers").stream()
+                        .map(layer -> ArchiveIndex.path(layer.text("digest")))
+                        .toList());
         return line;
     }
 

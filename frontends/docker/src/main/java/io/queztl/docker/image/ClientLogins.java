@@ -18,6 +18,9 @@ import org.jspecify.annotations.Nullable;
  * addressed one, or one for each registry. They take precedence over the user's stored logins.
  */
 public record ClientLogins(@Nullable RegistryLogin one, Map<String, RegistryLogin> all) {
+    /** Those of a client that has sent none. */
+    public static final ClientLogins NONE = new ClientLogins(null, Map.of());
+
     /** Reads the logins from a request's headers. */
     public static ClientLogins of(HttpExchange exchange) throws DockerException {
         Map<String, RegistryLogin> all = new LinkedHashMap<>();

@@ -21,8 +21,11 @@ import org.jspecify.annotations.Nullable;
 /** The {@code config} of an image that is being built, as the instructions change it. */
 public final class StageConfig {
     private static final List<String> SHELL = List.of("/bin/sh", "-c");
-    private static final String PATH =
+
+    /** The search path of an image that sets none. */
+    public static final String PATH =
             "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+
     private static final int MAX_BYTES = 2 << 20;
 
     private final Map<String, @Nullable Object> members;

@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -115,7 +116,18 @@ final class BuiltinContainer {
     }
 
     Map<String, String> labels() {
-        return request.strings("Labels");
+        Map<String, String> labels = new LinkedHashMap<>(image.labels());
+        labels.putAll(request.strings("Labels"));
+        return labels;
+    }
+
+    /** Its variables, and those of its image. */
+    List<String> variables() {
+        List<String> all = new ArrayList<>(request.textOrTexts("Env"));
+        if (variable("PATH").isEmpty()) {
+            all.add(BuiltinImage.PATH);
+        }
+        return all;
     }
 
     /** The value of one of its variables; empty if it has none. */

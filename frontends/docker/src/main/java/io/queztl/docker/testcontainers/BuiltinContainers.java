@@ -2,6 +2,7 @@ package io.queztl.docker.testcontainers;
 
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.base.json.JsonObject;
+import io.queztl.docker.buildx.BuildxRoutes;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.container.UnstoredContainers;
@@ -25,8 +26,9 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Testcontainers' helper containers, which the engine implements itself: Ryuk would cost a VM, and
- * sshd could not work in one. They last no longer than the daemon.
+ * The helper containers of Testcontainers and buildx, which the engine implements itself: Ryuk
+ * would cost a VM, sshd could not work in one, and BuildKit would run in one VM with a cache of its
+ * own. They last no longer than the daemon.
  */
 public final class BuiltinContainers implements UnstoredContainers {
     private static final Pattern PATH =
@@ -34,20 +36,22 @@ public final class BuiltinContainers implements UnstoredContainers {
     private static final int ID_BYTES = 32;
 
     private final Containers containers;
+    private final BuildxRoutes buildx;
     private final Map<String, BuiltinContainer> all = new ConcurrentHashMap<>();
     private final ExposedHostPorts hostPorts;
 
     /** Adds them to an engine's containers. */
-    public BuiltinContainers(Containers containers) {
+    public BuiltinContainers(Containers containers, BuildxRoutes buildx) {
         this.containers = containers;
+        this.buildx = buildx;
         hostPorts = new ExposedHostPorts(containers, all.values());
         containers.onStarted(hostPorts::send);
         containers.include(this);
     }
 
-    /** Whether any of them is running. */
+    /** Whether any of them listens. buildx creates its container again when that is gone. */
     public boolean needed() {
-        return all.values().stream().anyMatch(each -> each.state().isActive());
+        return all.values().stream().anyMatch(each -> each.state().port() != 0);
     }
 
     @Override
@@ -150,6 +154,11 @@ public final class BuiltinContainers implements UnstoredContainers {
             throw DockerException.invalid(
                     "cannot create the built-in testcontainers/sshd: it needs the variable PASSWORD.");
         }
+        if (image == BuiltinImage.BUILDKIT && !name.startsWith("buildx_buildkit_")) {
+            throw DockerException.invalid(
+                    "cannot create a container of %s: the engine stands in for it only under 'docker buildx create'; name another tag."
+                            .formatted(body.text("Image")));
+        }
         if (image == BuiltinImage.RYUK) {
             Reaper.Timeouts _ = Reaper.Timeouts.of(container);
         }
@@ -224,13 +233,17 @@ public final class BuiltinContainers implements UnstoredContainers {
     private final class Engine implements BuiltinContainer.Engine {
         @Override
         public BuiltinService newService(BuiltinContainer container) {
-            return container.image() == BuiltinImage.RYUK
-                    ? new Reaper(
-                            containers,
-                            container.name(),
-                            Reaper.Timeouts.of(container),
-                            this::removeForwarders)
-                    : new PortForwarder(container.variable("PASSWORD"), hostPorts::sendToAll);
+            return switch (container.image()) {
+                case RYUK ->
+                        new Reaper(
+                                containers,
+                                container.name(),
+                                Reaper.Timeouts.of(container),
+                                this::removeForwarders);
+                case SSHD ->
+                        new PortForwarder(container.variable("PASSWORD"), hostPorts::sendToAll);
+                case BUILDKIT -> new BuildKit(buildx, container);
+            };
         }
 
         private void removeForwarders(Map<String, String> labels) {

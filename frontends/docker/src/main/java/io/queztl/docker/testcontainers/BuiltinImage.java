@@ -3,6 +3,7 @@ package io.queztl.docker.testcontainers;
 import io.queztl.docker.http.Defaults;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.JsonLines;
+import io.queztl.docker.image.StageConfig;
 import io.queztl.docker.image.StoredImages;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -13,10 +14,20 @@ import java.util.Map;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** The images of Testcontainers' helper containers. They are never pulled. */
+/** The images of Testcontainers' and buildx's helper containers. They are never pulled. */
 enum BuiltinImage {
-    RYUK("ryuk", 8080, "/bin/ryuk", "Started!"),
-    SSHD("sshd", 22, "/usr/sbin/sshd", "Server listening on 0.0.0.0 port 22.");
+    RYUK("testcontainers/ryuk(:[^/@]+)?", 8080, "/bin/ryuk", "Started!"),
+    SSHD(
+            "testcontainers/sshd(:[^/@]+)?",
+            22,
+            "/usr/sbin/sshd",
+            "Server listening on 0.0.0.0 port 22."),
+
+    /** Only buildx's default; a user who names another version gets that one. */
+    BUILDKIT("moby/buildkit:buildx-stable-1", 0, "buildkitd", "running server");
+
+    /** The only variable of each. */
+    static final String PATH = "PATH=" + StageConfig.PATH;
 
     /** Mirrors add a prefix to the name. */
     private final Pattern names;
@@ -26,7 +37,7 @@ enum BuiltinImage {
     private final String greeting;
 
     BuiltinImage(String name, int port, String program, String greeting) {
-        names = Pattern.compile("(.+/)?testcontainers/" + name + "(:[^/@]+)?(@.+)?");
+        names = Pattern.compile("(.+/)?" + name + "(@.+)?");
         this.port = port;
         this.program = program;
         this.greeting = greeting;
@@ -46,9 +57,19 @@ enum BuiltinImage {
         return StoredImages.id(name.getBytes(StandardCharsets.UTF_8));
     }
 
-    /** The TCP port that its container publishes. */
+    /** The TCP port that its container publishes; 0 for none. */
     int port() {
         return port;
+    }
+
+    /** Its {@code ExposedPorts}. */
+    Map<String, Object> exposedPorts() {
+        return port == 0 ? Map.of() : Map.of(port + "/tcp", Map.of());
+    }
+
+    /** By its label, the workers of Testcontainers for Node.js find the Ryuk that is running. */
+    Map<String, String> labels() {
+        return this == RYUK ? Map.of("org.testcontainers.ryuk", "true") : Map.of();
     }
 
     String program() {
@@ -60,11 +81,15 @@ enum BuiltinImage {
         return greeting;
     }
 
+    private static String pulled(HttpExchange exchange) {
+        String name = exchange.query("fromImage");
+        return of(name) != null ? name : name + ":" + exchange.query("tag");
+    }
+
     /** Answers a request to pull or to inspect one of them; false for any other. */
     static boolean answer(HttpExchange exchange, String path) throws IOException {
         boolean pull = path.equals("/images/create");
-        String name =
-                pull ? exchange.query("fromImage") : path.replaceFirst("^/images/(.*)/json$", "$1");
+        String name = pull ? pulled(exchange) : path.replaceFirst("^/images/(.*)/json$", "$1");
         if (!(of(name) instanceof BuiltinImage image) || !(pull || path.endsWith("/json"))) {
             return false;
         }
@@ -85,7 +110,13 @@ enum BuiltinImage {
         members.put(
                 "Config",
                 Defaults.CONFIG.complete(
-                        Map.of("ExposedPorts", Map.of(image.port + "/tcp", Map.of()))));
+                        Map.of(
+                                "ExposedPorts",
+                                image.exposedPorts(),
+                                "Labels",
+                                image.labels(),
+                                "Env",
+                                List.of(PATH))));
         members.put("RootFS", Map.of("Type", "layers", "Layers", List.of()));
         exchange.json(200, members);
         return true;

@@ -77,9 +77,15 @@ record BuiltinRequest(HttpExchange exchange, BuiltinContainer container, Network
                             DockerException.NOT_FOUND,
                             "Could not find the file %s in container %s"
                                     .formatted(exchange.query("path"), container.id()));
-            case "PUT archive" ->
+            case "PUT archive" -> {
+                // buildx always sends its configuration, of which each build warns if there is any.
+                if (container.image() != BuiltinImage.BUILDKIT
+                        || !exchange.query("path").equals("/etc")) {
                     throw new DockerException(
                             DockerException.FORBIDDEN, "container rootfs is marked read-only");
+                }
+                exchange.empty(200);
+            }
             default -> throw unsupported(action);
         }
     }

@@ -4,7 +4,7 @@ import java.io.Closeable;
 import java.io.IOException;
 
 /**
- * A service of the engine that replaces one of Testcontainers' helper containers. It listens on a
+ * A service of the engine that replaces a helper container. Those of Testcontainers listen on a
  * port of this host.
  */
 interface BuiltinService extends Closeable {

@@ -67,7 +67,7 @@ record BuiltinViews(BuiltinContainer container, BuiltinContainer.State state, Ne
         line.put("Created", container.created().getEpochSecond());
         line.put(
                 "Ports",
-                state.isActive()
+                state.port() != 0
                         ? List.of(
                                 Map.of(
                                         "IP",
@@ -119,14 +119,15 @@ record BuiltinViews(BuiltinContainer container, BuiltinContainer.State state, Ne
         Map<String, @Nullable Object> config = new LinkedHashMap<>(container.request().members());
         config.put("Hostname", Container.shortId(container.id()));
         config.put("Labels", container.labels());
-        config.put("ExposedPorts", Map.of(port, Map.of()));
+        config.put("Env", container.variables());
+        config.put("ExposedPorts", container.image().exposedPorts());
         Map<String, Map<String, @Nullable Object>> endpoints = endpoints();
         Map<String, @Nullable Object> settings =
                 new LinkedHashMap<>(endpoints.getOrDefault("bridge", Map.of()));
         settings.put("Networks", endpoints);
         settings.put(
                 "Ports",
-                state.isActive()
+                state.port() != 0
                         ? Map.of(
                                 port,
                                 List.of(

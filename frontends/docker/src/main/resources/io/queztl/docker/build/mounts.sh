@@ -54,13 +54,25 @@ mount_disk() {
 # The disk is a tar archive, and /dev is in memory.
 unpack_disk() { find_disk "$1" && tar -x --numeric-owner -f "$device" -C "$mounts/$1"; }
 
-# mount_path SERIAL/NAME TARGET
-mount_path() {
-    if [ -d "$mounts/$1" ]; then
+# bind SOURCE TARGET
+bind() {
+    if [ -d "$1" ]; then
         make_folder "$2"
     elif [ ! -e "$2" ]; then
         make_folder "${2%/*}" && touch "$2" && later remove_stub "$(realpath "$2")"
-    fi && mount --bind "$mounts/$1" "$2" && later release "$2"
+    fi && mount --bind "$1" "$2" && later release "$2"
+}
+
+# mount_path SERIAL/NAME TARGET
+mount_path() { bind "$mounts/$1" "$2"; }
+
+# mount_socket SOCKET TARGET OWNER MODE: the relay creates the socket while the guest starts.
+mount_socket() {
+    for _ in $(seq 1200); do
+        [ ! -S "$1" ] || break
+        sleep 0.1
+    done
+    chown "$3" "$1" && chmod "$4" "$1" && bind "$1" "$2"
 }
 
 # mount_tmpfs OPTIONS TARGET

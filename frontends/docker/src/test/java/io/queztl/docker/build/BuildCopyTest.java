@@ -16,13 +16,17 @@ import io.queztl.docker.dockerfile.Lexer;
 import io.queztl.docker.image.StageConfig;
 import io.queztl.guests.oci.BuildDisks;
 import io.queztl.guests.oci.DiskFolder;
+import io.queztl.guests.oci.ImageStore;
+import io.queztl.guests.oci.ImageWork;
+import io.queztl.guests.oci.RootDisk;
 import io.queztl.guests.oci.StepStore;
 import io.queztl.guests.oci.TarAttributes;
+import io.queztl.vmm.config.DiskConfig;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -42,17 +46,21 @@ import org.junit.jupiter.params.provider.CsvSource;
 class BuildCopyTest {
     private BuildDisks disks;
     private BuildSources sources;
+    private ImageWork work;
 
     @BeforeEach
     void open(@TempDir Path folder) throws Exception {
         disks = BuildDisks.in(new StepStore(new CacheFolder(folder)));
-        sources = new BuildSources(disks, new Home(Map.of()));
+        Home home = new Home(Map.of("XDG_DATA_HOME", folder.resolve("data").toString()));
+        sources = new BuildSources(disks, home);
+        work = new ImageStore(new CacheFolder(folder), home, _ -> {}).work();
     }
 
     @AfterEach
     void close() throws Exception {
         sources.close();
         disks.close();
+        work.close();
     }
 
     /**
@@ -90,8 +98,8 @@ class BuildCopyTest {
                 new ByteArrayInputStream(tar(time, all.toArray(String[]::new))), "Dockerfile");
     }
 
-    private BuildDisks.Disk disk(byte[] archive) throws Exception {
-        return disks.of(List.of(Files.write(disks.newFile(), archive)));
+    private DiskConfig disk(byte[] archive) throws Exception {
+        return RootDisk.config(work.disk(List.of(work.add(out -> out.write(archive)))));
     }
 
     /** With {@code --from}, the other stage has a few jars. */
@@ -107,7 +115,7 @@ class BuildCopyTest {
 
     /** The changes to a disk that has /app, /usr/lib, a link /lib, a file /file and a user. */
     private byte[] changes(String line) throws Exception {
-        BuildDisks.Disk disk =
+        DiskConfig disk =
                 disk(
                         tar(
                                 0,
@@ -122,10 +130,10 @@ class BuildCopyTest {
                                 "etc/passwd",
                                 "u:x:5:6::/:/"));
         ByteArrayOutputStream out = new ByteArrayOutputStream();
-        try (DiskFolder folder = DiskFolder.open(disks.config(disk))) {
+        try (DiskFolder folder = DiskFolder.open(disk)) {
             StageFiles files = new StageFiles(BuildTree.of(folder));
             step(line).applyTo(files);
-            files.write(out, false);
+            files.write(out, Instant.EPOCH);
         }
         return out.toByteArray();
     }
@@ -180,30 +188,30 @@ class BuildCopyTest {
             textBlock =
                     """
                     COPY c /x                       | x 0:0 750
-                    COPY c /app                     | app/c 0:0 750
+                    COPY c /app                     | app/ 7:8 750, app/c 0:0 750
                     COPY c x/.                      | x/ 0:0 755, x/c 0:0 750
-                    COPY d /app                     | app/b 0:0 750
-                    COPY [cdkr] none* /app/              | app/app 0:0 750, app/b 0:0 750, app/c 0:0 750, app/lib/ 0:0 755, app/lib/so 0:0 750
+                    COPY d /app                     | app/ 7:8 750, app/b 0:0 750
+                    COPY [cdkr] none* /app/              | app/ 7:8 750, app/app 0:0 750, app/b 0:0 750, app/c 0:0 750, app/lib/ 0:0 755, app/lib/so 0:0 750
                     COPY --chown=9 c /n/c           | n/ 9:9 755, n/c 9:9 750
                     COPY --chown=u --chmod=4711 c / | c 5:6 4711
-                    COPY up /lib                    | usr/lib/up 0:0 750
-                    COPY r /                        | usr/lib/so 0:0 750
+                    COPY up /lib                    | usr/ 0:0 755, usr/lib/ 7:8 750, usr/lib/up 0:0 750
+                    COPY r /                        | usr/ 0:0 755, usr/lib/ 7:8 750, usr/lib/so 0:0 750
                     COPY k /                        | app 0:0 750
                     COPY [yz] /                     | [yz] 0:0 750
-                    ADD packed /                    | app/e 7:8 750, in 7:8 750
+                    ADD packed /                    | app/ 7:8 750, app/e 7:8 750, in 7:8 750
                     COPY packed /x                  | x 0:0 750
                     ADD t.tar /x                    | x 0:0 750
                     COPY --from=a /t/*.jar /y.jar   | y.jar 7:8 750
                     COPY --from=a --chown=0 t/x /   | b.jar 0:0 750
-                    COPY --from=a / /app            | app/t/ 0:0 755, app/t/a.jar 7:8 750, app/t/x/ 0:0 755, app/t/x/b.jar 7:8 750
+                    COPY --from=a / /app            | app/ 7:8 750, app/t/ 0:0 755, app/t/a.jar 7:8 750, app/t/x/ 0:0 755, app/t/x/b.jar 7:8 750
                     COPY --link --chmod=a+X,u-w c d /n/ | n/ 0:0 755, n/b 0:0 551, n/c 0:0 551
-                    COPY --parents d/b r/*/so /app  | app/d/ 0:0 750, app/d/b 0:0 750, app/r/ 0:0 755, app/r/lib/ 0:0 755, app/r/lib/so 0:0 750
-                    COPY --parents r/./lib/so /usr  | usr/lib/so 0:0 750
-                    COPY --parents=false d/b /app   | app/b 0:0 750
-                    COPY --parents --from=a **/b.jar /app | app/t/ 0:0 755, app/t/x/ 0:0 755, app/t/x/b.jar 7:8 750
-                    COPY --parents --from=a /t/./** /app  | app/a.jar 7:8 750, app/x/ 0:0 755, app/x/b.jar 7:8 750
-                    COPY --exclude=x --from=a t /app      | app/a.jar 7:8 750
-                    COPY --exclude=c --exclude=**/so c d r /app | app/b 0:0 750, app/lib/ 0:0 755
+                    COPY --parents d/b r/*/so /app  | app/ 7:8 750, app/d/ 0:0 750, app/d/b 0:0 750, app/r/ 0:0 755, app/r/lib/ 0:0 755, app/r/lib/so 0:0 750
+                    COPY --parents r/./lib/so /usr  | usr/ 0:0 755, usr/lib/ 7:8 750, usr/lib/so 0:0 750
+                    COPY --parents=false d/b /app   | app/ 7:8 750, app/b 0:0 750
+                    COPY --parents --from=a **/b.jar /app | app/ 7:8 750, app/t/ 0:0 755, app/t/x/ 0:0 755, app/t/x/b.jar 7:8 750
+                    COPY --parents --from=a /t/./** /app  | app/ 7:8 750, app/a.jar 7:8 750, app/x/ 0:0 755, app/x/b.jar 7:8 750
+                    COPY --exclude=x --from=a t /app      | app/ 7:8 750, app/a.jar 7:8 750
+                    COPY --exclude=c --exclude=**/so c d r /app | app/ 7:8 750, app/b 0:0 750, app/lib/ 0:0 755
                     """)
     void copy_writesOnlyWhatItChanges(String line, String expected) throws Exception {
         receiveExample();
@@ -227,6 +235,7 @@ class BuildCopyTest {
                     COPY --parents d/none /   | stat d/none: file does not exist
                     ADD --parents c /         | parents' of ADD
                     ADD --checksum=sha256:0 c / | only to a URL
+                    COPY c /.wh.file          | deletes a file
                     COPY --nope c /           | nope' of COPY
                     """)
     void impossibleCopy_isRefused(String line, String message) throws Exception {
@@ -288,7 +297,7 @@ class BuildCopyTest {
             tar.closeArchiveEntry();
         }
         receive(0, "file", archive.toString(StandardCharsets.ISO_8859_1));
-        try (DiskFolder disk = DiskFolder.open(disks.config(disk(changes("ADD file /x"))))) {
+        try (DiskFolder disk = DiskFolder.open(disk(changes("ADD file /x")))) {
             for (String path : List.of("/x/\u03b1", "/x/b")) {
                 assertThat(Objects.requireNonNull(disk.find(path)).attributes())
                         .containsExactlyEntriesOf(attributes);
@@ -298,7 +307,7 @@ class BuildCopyTest {
 
     @Test
     void fileNamedLikeAFolderOfGuests_staysInTheImage() throws Exception {
-        try (DiskFolder disk = DiskFolder.open(disks.config(disk(tar(0, "run", "program"))))) {
+        try (DiskFolder disk = DiskFolder.open(disk(tar(0, "run", "program")))) {
             assertThat(Objects.requireNonNull(disk.find("/run")).size()).isEqualTo(7);
         }
     }

@@ -3,6 +3,8 @@ package io.queztl.docker.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.docker.TestEngine;
+import io.queztl.docker.buildx.BuildxRoutes;
+import io.queztl.docker.container.Containers;
 import io.queztl.docker.image.StoredImages;
 import io.queztl.docker.testcontainers.BuiltinContainers;
 import java.io.ByteArrayOutputStream;
@@ -177,7 +179,8 @@ class RoutesTest {
     @Test
     void testcontainersOwnContainer_isPlayed() throws Exception {
         Routes routes = new Routes();
-        BuiltinContainers all = new BuiltinContainers(TestEngine.containers());
+        Containers containers = TestEngine.containers();
+        BuiltinContainers all = new BuiltinContainers(containers, new BuildxRoutes(containers));
         routes.first(all::answer);
         String request =
                 """

@@ -13,6 +13,7 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileTime;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -23,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The disks behind {@code RUN --mount=type=cache}, in the cache folder {@code images/mounts}
- * ({@code docs/formats/image-store.md}).
+ * ({@code docs/formats/build-cache.md}).
  *
  * <p>A step moves a disk into its build's folder, and moves it back only if the guest has unmounted
  * it. So two VMs never have one disk, and no step gets files that a killed VM has left half
@@ -179,7 +180,7 @@ public final class CacheDisks {
                     all.add(
                             new Entry(
                                     file.getFileName().toString().replace(SUFFIX, ""),
-                                    StepStore.bytes(file, 1),
+                                    StepStore.ownBytes(file),
                                     Files.getLastModifiedTime(file).toInstant()));
                 } catch (IOException e) {
                     // A step has just taken it.
@@ -191,14 +192,14 @@ public final class CacheDisks {
     }
 
     /** Returns the space that the stored disks use. */
-    long bytes() throws IOException {
+    private long bytes() throws IOException {
         return list().stream().mapToLong(Entry::bytes).sum();
     }
 
-    /** Deletes the stored disks. */
-    void clear() throws IOException {
-        for (Entry each : list()) {
-            Files.deleteIfExists(file(each.key()));
+    /** Deletes some of the stored disks. */
+    public void delete(Collection<String> keys) throws IOException {
+        for (String key : keys) {
+            Files.deleteIfExists(file(key));
         }
     }
 

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * The history in an image's configuration. It must have exactly one entry without {@code
  * empty_layer} for each layer (OCI image specification, "Image Configuration").
  */
-final class ImageHistory {
+public final class ImageHistory {
     private static final String EMPTY = "empty_layer";
 
     private final JsonObject config;
@@ -31,6 +31,11 @@ final class ImageHistory {
             (inherited.size() < count ? inherited : own).add(new LinkedHashMap<>(each.members()));
         }
         fit(inherited, layers);
+    }
+
+    /** Returns the entries of an image that has so many layers; the list may be changed. */
+    public static List<Map<String, @Nullable Object>> of(JsonObject config, int layers) {
+        return new ImageHistory(config, Integer.MAX_VALUE, layers).inherited;
     }
 
     private static List<Map<String, @Nullable Object>> withFiles(

@@ -256,9 +256,14 @@ public final class ImagePush {
                     : null;
         }
 
-        /** Uploads any manifest or index under the tag. What it refers to must be there. */
-        public Pushed manifest(String mediaType, byte[] document) throws IOException {
-            if (!registry.manifest(target.version(), mediaType, document)) {
+        /**
+         * Uploads any manifest or index, under the tag or only by its digest. What it refers to
+         * must be there.
+         */
+        public Pushed manifest(String mediaType, byte[] document, boolean tagged)
+                throws IOException {
+            if (!registry.manifest(
+                    tagged ? target.version() : Digest.of(document), mediaType, document)) {
                 throw new IOException(
                         "the registry does not accept a manifest of type " + mediaType);
             }

@@ -187,11 +187,18 @@ public final class ImageWork implements AutoCloseable {
         }
     }
 
-    /** Downloads those layers of a repository that are not stored, several at a time. */
+    /**
+     * Downloads those layers of a repository that are not stored, several at a time.
+     *
+     * @param reader has the login for it
+     */
     public List<Layer> fetch(
-            ImageReference repository, List<Layer> described, LayerProgress listener)
+            ImageStore reader,
+            ImageReference repository,
+            List<Layer> described,
+            LayerProgress listener)
             throws IOException {
-        return store.pulls().fetch(this, repository, described, listener);
+        return reader.pulls().fetch(this, repository, described, listener);
     }
 
     // ---- stored layers

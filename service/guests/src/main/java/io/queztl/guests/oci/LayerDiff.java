@@ -42,6 +42,7 @@ final class LayerDiff {
     private final @Nullable DiskFolder before;
     private final DiskFolder after;
     private final Set<String> ignored;
+    private final Set<String> foldersOfIgnored = new HashSet<>();
     private final Ext4Survey survey;
     private final Set<Long> changed = new HashSet<>();
 
@@ -80,6 +81,7 @@ final class LayerDiff {
         this.before = before;
         this.after = after;
         this.ignored = ignored;
+        ignored.forEach(path -> foldersOfIgnored.add(path.substring(0, path.lastIndexOf('/'))));
     }
 
     /** Writes the layer, closes the stream, and returns the total size of the layer's files. */
@@ -157,12 +159,15 @@ final class LayerDiff {
     }
 
     private boolean isSame(Entry was, Entry now) throws IOException {
+        if (was.isFolder() && foldersOfIgnored.contains("/" + now.path)) {
+            // An ignored file changes the time of its folder.
+            was.file.changed(now.file.seconds(), now.file.nanoseconds());
+        }
         if (!DiskChanges.Metadata.of(was.file).equals(DiskChanges.Metadata.of(now.file))) {
             return false;
         }
         if (now.isFolder()) {
-            // The base's layers may lack the folders that Queztl has added to its disk.
-            return now.file.seconds() != DiskFolder.ADDED_SECONDS;
+            return true;
         }
         Long paired = oldInodes.putIfAbsent(now.inode, was.inode);
         if (paired != null) {

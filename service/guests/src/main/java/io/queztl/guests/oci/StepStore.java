@@ -3,7 +3,6 @@ package io.queztl.guests.oci;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.FileTrees;
 import io.queztl.linux.DataMap;
-import io.queztl.linux.DurableFiles;
 import io.queztl.linux.HostFile;
 import io.queztl.linux.LinuxException;
 import io.queztl.store.vm.VmFile;
@@ -14,82 +13,55 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
-import java.util.UUID;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
- * The build cache: the results of build steps as chains of overlay disks, in the cache folder
- * {@code images/steps} ({@code docs/formats/image-store.md}).
+ * The build cache: a record for each step, and links to their layers, in the cache folder {@code
+ * images/steps} ({@code docs/formats/build-cache.md}).
  *
- * <p>These disks are immutable, and their names are never reused. A build hard-links those that it
- * needs ({@link BuildDisks}), so it continues even if they are deleted here. A step exists once its
- * record does.
+ * <p>A build and an image have links of their own, so they continue even if steps are deleted here.
+ * A step exists once its record does.
  */
 public final class StepStore {
-    private static final String LOCK = "steps";
-    private static final String RECORD = ".json";
     static final Duration MAX_AGE = Duration.ofDays(30);
-    private static final long MAX_BYTES = 16L << 30;
 
     /** Steps use at most one part in this many of the available space. */
     static final int PARTS = 4;
+
+    private static final String LOCK = "steps";
+    private static final String RECORD = ".step";
+    private static final long MAX_BYTES = 16L << 30;
 
     private final CacheFolder cache;
     private final long maxBytes;
 
     /**
-     * One step, or several consecutive steps that share a resulting disk.
+     * The stored record.
      *
-     * @param id of its record
-     * @param used when a build last used it
+     * @param layer null if the step has changed no file
      */
-    public record Step(String id, Result result, Instant used) {
-        /** Returns the cache key of its last step. */
-        public String key() {
-            return result.keys().getLast();
-        }
-
-        /** Returns when one of its steps ran. */
-        public Instant time(String key) {
-            return result.times().get(result.keys().indexOf(key));
-        }
-
-        /** Whether the disk is also the result of this step, not only of later ones. */
-        public boolean hasDiskOf(String key) {
-            return result.keys().indexOf(key) >= result.first();
+    public record Step(Instant created, @Nullable Layer layer) {
+        private List<String> files() {
+            return layer == null ? List.of() : layer.fileNames();
         }
     }
 
     /**
-     * The stored record.
+     * A step in a list.
      *
-     * @param keys the steps' cache keys, in order
-     * @param times when each step ran
-     * @param first the index of the last step that changed the disk
-     * @param files the disk, followed by its backing files
+     * @param bytes what is freed by deleting it and the steps that were used earlier; so a layer
+     *     that an image has counts as nothing
+     * @param used when a build last used it
      */
-    public record Result(List<String> keys, List<Instant> times, int first, List<String> files) {
-        /** Validates a record read from a file. */
-        public Result {
-            keys = List.copyOf(keys);
-            times = List.copyOf(times);
-            files = List.copyOf(files);
-            if (times.size() != keys.size()
-                    || first < 0
-                    || first >= keys.size()
-                    || files.isEmpty()
-                    || files.stream().anyMatch(file -> !file.matches("[\\w-]+(\\.base)?\\.\\w+"))) {
-                throw new IllegalArgumentException("invalid step record");
-            }
-        }
-    }
+    public record Entry(String key, Step step, long bytes, Instant used) {}
 
     /** Opens the store in a cache folder. */
     public StepStore(CacheFolder cache) {
@@ -110,180 +82,160 @@ public final class StepStore {
         return cache.folder("images/steps");
     }
 
-    /** Returns all steps, most recently used first. */
-    public List<Step> list() throws IOException {
-        List<Step> all = new ArrayList<>();
-        try (var files = Files.list(folder())) {
-            for (Path file : files.toList()) {
-                String name = file.getFileName().toString();
-                if (!name.endsWith(RECORD)) {
-                    continue;
-                }
-                try {
-                    Step step =
-                            new Step(
-                                    name.substring(0, name.length() - RECORD.length()),
-                                    VmFile.read(file, Result.class),
-                                    Files.getLastModifiedTime(file).toInstant());
-                    if (step.result().files().stream()
-                            .allMatch(disk -> isDisk(file.resolveSibling(disk)))) {
-                        all.add(step);
-                    }
-                } catch (IOException e) {
-                    // It is being deleted, or is damaged: the next build does the step again.
-                }
-            }
+    private Path record(String key) {
+        return folder().resolve(key + RECORD);
+    }
+
+    /**
+     * Returns a step; null if there is none, or its record is damaged.
+     *
+     * @param key hexadecimal digits
+     */
+    public @Nullable Step find(String key) {
+        try {
+            return VmFile.read(record(key), Step.class);
+        } catch (IOException e) {
+            return null; // the build does the step again
         }
-        // Within one build, the topmost overlay can be deleted first.
-        all.sort(
-                Comparator.comparing(Step::used)
-                        .thenComparing(step -> -step.result().files().size())
-                        .reversed());
-        return all;
     }
 
-    private static boolean isDisk(Path file) {
-        return Files.isRegularFile(file) && file.toFile().length() > 0;
+    /**
+     * Adds a step, or replaces it.
+     *
+     * @param work has its layer
+     */
+    public void keep(String key, Step step, ImageWork work) throws IOException {
+        cache.locked(
+                LOCK,
+                () -> {
+                    if (step.layer() instanceof Layer layer) {
+                        work.keep(layer, folder());
+                    }
+                    VmFile.writeUnsynced(record(key), step);
+                    return true;
+                });
     }
 
-    /** Marks steps as used. */
-    public void used(Iterable<Step> steps) throws IOException {
-        FileTime now = FileTime.from(Instant.now());
-        for (Step step : steps) {
+    /**
+     * Marks the steps of a build as used. The earlier ones get the later times, so that they are
+     * deleted last: without them, the others would not be found.
+     */
+    public void used(List<String> keys) throws IOException {
+        Instant time = Instant.now();
+        for (String key : keys) {
             try {
-                Path _ = Files.setLastModifiedTime(folder().resolve(step.id() + RECORD), now);
+                Path _ = Files.setLastModifiedTime(record(key), FileTime.from(time));
+                time = time.minus(1, ChronoUnit.MICROS);
             } catch (NoSuchFileException e) {
                 // Another process has deleted it.
             }
         }
     }
 
-    /**
-     * Caches a disk of a build, replacing any earlier result of the same steps.
-     *
-     * @param disks holds its files
-     */
-    public void keep(BuildDisks disks, Result steps) throws IOException {
+    /** Returns all steps, most recently used first. */
+    public List<Entry> list() throws IOException {
+        List<Entry> all = new ArrayList<>();
+        for (String name : names()) {
+            String key = name.substring(0, Math.max(0, name.length() - RECORD.length()));
+            try {
+                if (name.endsWith(RECORD) && find(key) instanceof Step step) {
+                    all.add(
+                            new Entry(
+                                    key,
+                                    step,
+                                    0,
+                                    Files.getLastModifiedTime(record(key)).toInstant()));
+                }
+            } catch (NoSuchFileException e) {
+                // It has just been deleted.
+            }
+        }
+        all.sort(Comparator.comparing(Entry::used).reversed());
+        Set<String> counted = new HashSet<>();
+        List<Entry> measured = new ArrayList<>();
+        for (Entry each : all) {
+            long bytes = 0;
+            for (String file : each.step.files()) {
+                bytes += counted.add(file) ? ownBytes(folder().resolve(file)) : 0;
+            }
+            measured.add(new Entry(each.key, each.step, bytes, each.used));
+        }
+        return measured;
+    }
+
+    private List<String> names() throws IOException {
+        try (Stream<Path> files = Files.list(folder())) {
+            return files.map(file -> file.getFileName().toString()).toList();
+        }
+    }
+
+    /** Deletes some steps, and the layers that only they have. */
+    public void delete(Collection<String> keys) throws IOException {
+        BuildDisks.clean(this);
         cache.locked(
                 LOCK,
                 () -> {
-                    for (Step each : list()) {
-                        if (each.key().equals(steps.keys().getLast())) {
-                            Files.deleteIfExists(folder().resolve(each.id() + RECORD));
-                        }
+                    for (String key : keys) {
+                        Files.deleteIfExists(record(key));
                     }
-                    for (String file : steps.files()) {
-                        if (Files.notExists(folder().resolve(file))) {
-                            BuildDisks.link(disks.folder().resolve(file), folder().resolve(file));
-                            DurableFiles.sync(folder().resolve(file));
-                        }
-                    }
-                    DurableFiles.syncFolder(folder());
-                    VmFile.write(folder().resolve(UUID.randomUUID() + RECORD), steps);
-                    trim();
+                    sweep();
                     return true;
                 });
     }
 
-    /**
-     * Deletes all steps and cache mounts.
-     *
-     * @return the bytes freed
-     */
-    public long clear() throws IOException {
-        BuildDisks.clean(this);
-        return cache.locked(
-                LOCK,
-                () -> {
-                    long before = bytes();
-                    for (Step each : list()) {
-                        Files.deleteIfExists(folder().resolve(each.id() + RECORD));
-                    }
-                    sweep(List.of());
-                    mounts().clear();
-                    return before - bytes();
-                });
+    /** Deletes all steps and cache mounts. */
+    public void clear() throws IOException {
+        delete(list().stream().map(Entry::key).toList());
+        mounts().delete(mounts().list().stream().map(CacheDisks.Entry::key).toList());
     }
 
     /** Deletes steps that have long been unused, and more if space is short. */
-    private void trim() throws IOException {
-        List<Step> kept = new ArrayList<>(list());
+    public void trim() throws IOException {
+        List<Entry> all = list();
+        long bytes = all.stream().mapToLong(Entry::bytes).sum();
+        long left = Math.min(maxBytes, (folder().toFile().getUsableSpace() + bytes) / PARTS);
         Instant old = Instant.now().minus(MAX_AGE);
-        long room = folder().toFile().getUsableSpace();
-        long most = Math.min(maxBytes, (room + stepBytes()) / PARTS);
-        while (!kept.isEmpty() && (kept.getLast().used().isBefore(old) || stepBytes() > most)) {
-            Files.deleteIfExists(folder().resolve(kept.removeLast().id() + RECORD));
-            sweep(kept);
+        List<String> surplus = new ArrayList<>();
+        for (Entry each : all) {
+            left -= each.bytes;
+            if (left < 0 || each.used.isBefore(old)) {
+                surplus.add(each.key);
+            }
         }
-        sweep(kept);
+        delete(surplus);
     }
 
-    /** Deletes unreferenced disks and the leftovers of killed processes. */
-    private void sweep(List<Step> kept) throws IOException {
+    /** Deletes the files that no record names, such as those of killed processes. */
+    private void sweep() throws IOException {
         Set<String> used = new HashSet<>();
-        for (Step each : kept) {
-            used.add(each.id() + RECORD);
-            used.addAll(each.result().files());
+        for (Entry each : list()) {
+            used.add(each.key + RECORD);
+            used.addAll(each.step.files());
         }
-        try (var files = Files.list(folder())) {
-            for (Path file : files.toList()) {
-                String name = file.getFileName().toString();
-                // Other dot files belong to builds in progress.
-                if (!used.contains(name) && name.matches("[^.].*|\\.part.*")) {
-                    FileTrees.deleteQuietly(DataMap.beside(file));
-                    FileTrees.deleteQuietly(file);
-                }
+        for (String name : names()) {
+            // The other dot files belong to builds in progress.
+            if (!used.contains(name) && name.matches("[^.].*|\\.part.*")) {
+                FileTrees.deleteQuietly(DataMap.beside(folder().resolve(name)));
+                FileTrees.deleteQuietly(folder().resolve(name));
             }
         }
     }
 
-    /**
-     * Returns the space that the build cache uses, not counting disks shared with stored images.
-     */
-    public long bytes() throws IOException {
-        return stepBytes() + mounts().bytes();
-    }
-
-    private long stepBytes() throws IOException {
-        Map<Object, List<Path>> names = new HashMap<>();
-        try (var files = Files.list(folder())) {
-            for (Path file : files.toList()) {
-                if (file.toString().matches(".*\\.(raw|qcow2)") && isDisk(file)) {
-                    names.computeIfAbsent(
-                                    Files.getAttribute(file, "unix:ino"), _ -> new ArrayList<>())
-                            .add(file);
-                }
-            }
-        }
-        long bytes = 0;
-        for (List<Path> each : names.values()) {
-            bytes += bytes(each.getFirst(), each.size());
-        }
-        return bytes;
-    }
-
-    /**
-     * Returns the space that a step uses without its backing files; 0 if it has just been deleted.
-     */
-    public long bytes(Step step) throws IOException {
+    /** Returns a file's allocated size; 0 if it has another link, or does not exist. */
+    static long ownBytes(Path path) throws IOException {
         try {
-            return bytes(folder().resolve(step.result().files().getFirst()), 1);
+            if (!Integer.valueOf(1).equals(Files.getAttribute(path, "unix:nlink"))) {
+                return 0;
+            }
         } catch (NoSuchFileException e) {
-            return 0;
-        }
-    }
-
-    /**
-     * Returns a file's allocated size; 0 for an image's disk, which has links outside this folder.
-     */
-    static long bytes(Path path, int names) throws IOException {
-        int links = Objects.requireNonNull((Integer) Files.getAttribute(path, "unix:nlink"));
-        if (links > names && path.toString().endsWith(".raw")) {
             return 0;
         }
         try (HostFile file = HostFile.open(path.toString(), true)) {
             return file.dataBytes();
         } catch (LinuxException e) {
+            if (Files.notExists(path)) {
+                return 0;
+            }
             throw new IOException(e.getMessage(), e);
         }
     }

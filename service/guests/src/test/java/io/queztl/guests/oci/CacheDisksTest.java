@@ -6,7 +6,6 @@ import io.queztl.base.files.CacheFolder;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
@@ -24,7 +23,7 @@ class CacheDisksTest {
         build = BuildDisks.in(store);
         try (CacheDisks.Lease lease = lease()) {
             assertThat(lease.take("a")).isNull();
-            lease.add("a", Path.of(build.config(build.of(List.of())).location()));
+            lease.add("a", build.newDisk(Files.write(build.newFile(), FakeImages.tar("file", ""))));
         }
     }
 
@@ -43,11 +42,11 @@ class CacheDisksTest {
             assertThat(lease.take("a")).isRegularFile();
             assertThat(store.mounts().isBusy(Set.of("a", "b"))).isTrue();
             assertThat(store.mounts().isBusy(Set.of("b"))).isFalse();
-            assertThat(store.clear()).isZero();
+            store.clear();
         }
         assertThat(store.mounts().isBusy(Set.of("a"))).isFalse();
         assertThat(store.mounts().list()).extracting(CacheDisks.Entry::key).containsExactly("a");
-        assertThat(store.clear()).isPositive();
+        store.clear();
         assertThat(store.mounts().list()).isEmpty();
     }
 

@@ -3,154 +3,119 @@ package io.queztl.guests.oci;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.files.CacheFolder;
-import io.queztl.images.disk.DiskImage;
-import io.queztl.images.disk.ImageFormat;
-import io.queztl.images.disk.ImageOptions;
-import io.queztl.images.disk.Images;
+import io.queztl.base.files.Home;
 import java.io.IOException;
-import java.lang.foreign.MemorySegment;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
-import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class StepStoreTest {
-    /** Behind all that the file system has. */
-    private static final long FREE = 4L << 30;
+    private static final int PIECE = 1 << 18;
 
-    private static final int PIECE = 1 << 16;
-
-    @TempDir Path folder = Path.of("");
-    private StepStore store = new StepStore(new CacheFolder(folder));
+    private CacheFolder cache;
+    private ImageStore images;
+    private StepStore store;
 
     @BeforeEach
-    void open() {
-        store = new StepStore(new CacheFolder(folder.resolve("cache")));
+    void open(@TempDir Path folder) {
+        cache = new CacheFolder(folder.resolve("cache"));
+        Home home = new Home(Map.of("XDG_DATA_HOME", folder.resolve("data").toString()));
+        images = new ImageStore(cache, home, _ -> {});
+        store = new StepStore(cache);
     }
 
-    private BuildDisks.Disk first(BuildDisks disks) throws IOException {
-        Path archive = folder.resolve("first.tar");
-        Files.write(archive, FakeImages.tar("etc/first", "one"));
-        return disks.of(List.of(archive));
-    }
-
-    /** What a VM does that writes a number there. */
-    private BuildDisks.Disk step(BuildDisks disks, BuildDisks.Disk below, int number)
-            throws IOException {
-        Path vm = Files.createTempDirectory(folder, "vm");
-        disks.lend(below, vm);
-        try (DiskImage disk =
-                Images.open(
-                        vm.resolve("root.qcow2"),
-                        ImageFormat.QCOW2,
-                        new ImageOptions(false, true))) {
-            byte[] piece = new byte[PIECE];
-            piece[0] = (byte) number;
-            disk.write(FREE + (long) number * PIECE, MemorySegment.ofArray(piece));
-            disk.flush();
-        }
-        return disks.take(vm, below);
-    }
-
-    private static void assertHas(BuildDisks disks, BuildDisks.Disk disk, int numbers)
-            throws IOException {
-        try (DiskImage image =
-                        Images.open(
-                                disks.config(disk).location(),
-                                disks.config(disk).format(),
-                                new ImageOptions(true, true));
-                DiskFolder files = DiskFolder.open(disks.config(disk))) {
-            assertThat(files.find("/etc/first")).isNotNull();
-            byte[] byTheGuest = new byte[1];
-            for (int i = 1; i <= numbers; i++) {
-                image.read(FREE + (long) i * PIECE, MemorySegment.ofArray(byTheGuest));
-                assertThat(byTheGuest[0]).isEqualTo((byte) i);
-            }
+    private Layer keep(String key, String content) throws IOException {
+        try (ImageWork work = images.work()) {
+            Layer layer = work.add(out -> out.write(FakeImages.tar("file", content.repeat(PIECE))));
+            store.keep(key, new StepStore.Step(Instant.EPOCH, layer), work);
+            return layer;
         }
     }
 
-    private static void keep(
-            StepStore store, BuildDisks disks, BuildDisks.Disk disk, int first, String... keys)
-            throws IOException {
-        List<Instant> times = Collections.nCopies(keys.length, Instant.EPOCH);
-        store.keep(disks, new StepStore.Result(List.of(keys), times, first, disk.files()));
+    private boolean isStored(Layer layer) throws IOException {
+        try (ImageWork work = images.work()) {
+            return work.take(layer);
+        }
     }
 
-    private List<String> names() throws IOException {
-        try (var files = Files.list(store.folder())) {
-            return files.map(file -> file.getFileName().toString())
-                    .filter(name -> !name.startsWith("."))
-                    .toList();
-        }
+    private List<String> keys() throws IOException {
+        return store.list().stream().map(StepStore.Entry::key).toList();
     }
 
     @Test
-    void steps_lieOverEachOther_andOutliveTheirDeletion() throws Exception {
-        try (BuildDisks disks = BuildDisks.in(store)) {
-            BuildDisks.Disk disk = first(disks);
-            keep(store, disks, disk, 1, "from", "copy", "env");
-            // More than may lie over each other.
-            for (int i = 1; i <= 12; i++) {
-                disk = step(disks, disks.shortened(disk), i);
-                keep(store, disks, disk, 0, "run" + i);
-                assertThat(disk.files()).hasSizeLessThan(9);
+    void layer_staysWhileAStepOrABuildHasIt() throws Exception {
+        Layer layer = keep("a", "x");
+        keep("b", "x");
+        store.used(List.of("a", "b"));
+        assertThat(store.find("a")).isEqualTo(new StepStore.Step(Instant.EPOCH, layer));
+        assertThat(store.list().getFirst().bytes()).isGreaterThanOrEqualTo(PIECE);
+        assertThat(store.list().getLast().bytes()).isZero();
+        store.delete(List.of("a"));
+        try (ImageWork build = images.work()) {
+            assertThat(build.take(layer)).isTrue();
+            store.clear();
+            assertThat(store.find("b")).isNull();
+            try (DiskFolder files = DiskFolder.open(RootDisk.config(build.disk(List.of(layer))))) {
+                assertThat(files.read("/file", PIECE)).hasSize(PIECE);
             }
-            assertHas(disks, disk, 12);
         }
-        assertThat(store.list()).hasSize(13).extracting(StepStore.Step::key).contains("env");
-        StepStore.Step copied = store.list().getLast();
-        assertThat(copied.hasDiskOf("from")).isFalse();
-        assertThat(copied.hasDiskOf("copy")).isTrue();
-        assertThat(copied.hasDiskOf("other")).isFalse();
-        StepStore.Step last = store.list().getFirst();
-        assertThat(last.key()).isEqualTo("run12");
-        try (BuildDisks disks = BuildDisks.in(store)) {
-            BuildDisks.Disk disk = Objects.requireNonNull(disks.of(store, last));
-            assertThat(store.clear()).isGreaterThan(12 * PIECE);
-            assertThat(names()).isEmpty();
-            assertThat(disks.of(store, last)).as("links are there").isNotNull();
-            BuildDisks.Disk more = disks.shortened(step(disks, disk, 13));
-            keep(store, disks, more, 0, "run13");
-            assertHas(disks, more, 13);
-        }
-        try (BuildDisks disks = BuildDisks.in(store)) {
-            assertThat(disks.of(store, last)).isNull();
-            assertHas(disks, Objects.requireNonNull(disks.of(store, store.list().getFirst())), 13);
-        }
+        assertThat(isStored(layer)).isFalse();
     }
 
     @Test
-    void littleRoom_keepsWhatWasUsedLast() throws Exception {
-        StepStore small = new StepStore(new CacheFolder(folder.resolve("cache")), 3 << 20);
-        List<String> keys = new ArrayList<>();
-        try (BuildDisks disks = BuildDisks.in(small)) {
-            BuildDisks.Disk base = first(disks);
-            for (int i = 1; i <= 20; i++) {
-                keep(small, disks, step(disks, base, i), 0, "step" + i);
-            }
-            small.list().forEach(step -> keys.add(step.key()));
-            assertThat(small.bytes()).isLessThanOrEqualTo(3 << 20);
+    void littleRoom_keepsTheFirstStepsOfTheLastBuild() throws Exception {
+        Layer old = keep("old", "o");
+        store.used(List.of("old"));
+        List<String> build = List.of("1", "2", "3", "4", "5");
+        for (String key : build) {
+            keep(key, key);
         }
-        assertThat(keys).hasSizeBetween(2, 19).startsWith("step20", "step19");
+        store.used(build);
+        new StepStore(cache, 7 * PIECE / 2).trim();
+        assertThat(keys()).containsExactly("1", "2", "3");
+        assertThat(isStored(old)).isFalse();
     }
 
     @Test
-    void damagedRecord_isNoStep() throws Exception {
-        try (BuildDisks disks = BuildDisks.in(store)) {
-            keep(store, disks, first(disks), 0, "a");
-            Files.writeString(store.folder().resolve("half.json"), "{\"version\":1,\"ke");
-            Files.writeString(
-                    store.folder().resolve("out.json"),
-                    "{\"version\":1,\"keys\":[\"b\"],\"first\":0,\"files\":[\"../../x.raw\"],\"times\":[\"2026-01-01T00:00:00Z\"]}");
-            assertThat(store.list()).extracting(StepStore.Step::key).containsExactly("a");
-            keep(store, disks, first(disks), 0, "c");
-            assertThat(names()).hasSize(4).doesNotContain("half.json", "out.json");
+    void damagedRecordsAndOldDisks_areSwept() throws Exception {
+        Layer layer = keep("a", "x");
+        String record = Files.readString(store.folder().resolve("a.step"));
+        List<Path> others =
+                List.of(
+                        Files.writeString(
+                                store.folder().resolve("half.step"), record.substring(0, 20)),
+                        Files.writeString(
+                                store.folder().resolve("out.step"),
+                                record.replace(layer.diffId(), "../x")),
+                        Files.writeString(store.folder().resolve("old.qcow2"), "disk"));
+        assertThat(keys()).containsExactly("a");
+        store.trim();
+        assertThat(others).noneMatch(Files::exists);
+        assertThat(isStored(layer)).isTrue();
+    }
+
+    @Test
+    void recordOfVersion1_isRead() throws Exception {
+        try (InputStream in = StepStoreTest.class.getResourceAsStream("step-1.json")) {
+            Files.copy(Objects.requireNonNull(in), store.folder().resolve("a.step"));
         }
+        assertThat(store.find("a"))
+                .isEqualTo(
+                        new StepStore.Step(
+                                Instant.parse("2027-01-05T19:00:00Z"),
+                                new Layer(
+                                        "sha256:" + "a".repeat(64),
+                                        5,
+                                        "sha256:" + "b".repeat(64),
+                                        90,
+                                        "gzip",
+                                        "")));
     }
 }

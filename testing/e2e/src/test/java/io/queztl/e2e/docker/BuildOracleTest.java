@@ -26,8 +26,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
- * Builds generated Dockerfiles with the daemon and with buildah, and compares the images. {@code
- * QUEZTL_BUILD_SEEDS=7,1024} chooses other cases for the short test.
+ * Builds generated Dockerfiles with the daemon and with buildah, and compares the images and their
+ * layers. {@code QUEZTL_BUILD_SEEDS=7,1024} chooses other cases for the short test.
  */
 class BuildOracleTest extends DockerFixture {
     /** One case in so many has RUN, which boots VMs. */
@@ -192,10 +192,16 @@ class BuildOracleTest extends DockerFixture {
                             "buildah: " + theirError);
         } else {
             Path ourImage = work.resolve("queztl.tar");
-            done("save", "-o", ourImage.toString(), tag);
+            // The image must outlive the move of its tag.
+            String id = ours.out().strip();
+            done("tag", SMALL, tag);
+            done("save", "-o", ourImage.toString(), id);
             int bits = setUserId ? 03777 : 07777;
-            differences =
-                    new SavedImage(ourImage, bits).differences(new SavedImage(theirImage, bits));
+            SavedImage saved = new SavedImage(ourImage, bits);
+            SavedImage theirs = new SavedImage(theirImage, bits);
+            differences = new ArrayList<>(saved.differences(theirs));
+            differences.addAll(saved.layerDifferences(theirs));
+            docker("", "rmi", id);
         }
         docker("", "rmi", tag);
         return differences.isEmpty()
@@ -207,7 +213,9 @@ class BuildOracleTest extends DockerFixture {
     /** Starts a build into an archive. */
     private Process buildah(GeneratedDockerfile file, Path context, Path archive) throws Exception {
         Path text = Files.writeString(archive.resolveSibling("for-buildah"), file.textForBuildah());
-        return buildah(text, file.options, context, archive);
+        List<String> options = new ArrayList<>(List.of("--layers", "--no-cache"));
+        options.addAll(file.options);
+        return buildah(text, options, context, archive);
     }
 
     private Process buildah(Path text, List<String> options, Path context, Path archive)

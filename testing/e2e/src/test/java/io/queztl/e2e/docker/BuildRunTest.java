@@ -71,8 +71,8 @@ class BuildRunTest extends DockerFixture {
                         "200m",
                         "--ulimit",
                         "nofile=321:321",
-                        "--cache-from",
-                        "other",
+                        "--cpuset-cpus",
+                        "0",
                         "--build-arg",
                         "UNUSED=1");
         assertThat(result.status()).as(result.toString()).isZero();
@@ -92,7 +92,8 @@ class BuildRunTest extends DockerFixture {
                 .contains("Read-only file system")
                 .containsPattern("\033\\[91m[^\033]*complaint")
                 .contains(
-                        "[Warning] --cache-from (cachefrom) is not applied", "build-args [UNUSED]");
+                        "[Warning] --cpuset-cpus (cpusetcpus) is not applied",
+                        "build-args [UNUSED]");
     }
 
     @Test

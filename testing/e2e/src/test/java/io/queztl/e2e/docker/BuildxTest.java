@@ -7,55 +7,16 @@ import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
-import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Random;
 import java.util.UUID;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Builds with Docker's buildx and Compose plugins installed, and no variable but DOCKER_HOST. */
 @Timeout(600)
-class BuildxTest extends DockerFixture {
-    private Path context = Path.of("");
-
-    @BeforeEach
-    void installPlugins() throws IOException {
-        context = Files.createDirectory(folder.resolve("context"));
-        DockerPlugins.install(folder);
-    }
-
-    @Override
-    public ProcessBuilder builder(String... arguments) {
-        // The fixture runs the client before the context exists.
-        ProcessBuilder builder =
-                super.builder(arguments)
-                        .directory(
-                                Files.exists(folder.resolve("context")) ? context.toFile() : null);
-        builder.environment().remove("DOCKER_BUILDKIT");
-        return builder;
-    }
-
-    private Path write(String path, String text) throws IOException {
-        Files.createDirectories(context.resolve(path).getParent());
-        return Files.writeString(context.resolve(path), text.replace("IMAGE", image));
-    }
-
-    /** The progress of a command that must succeed. */
-    private String progress(String line) throws Exception {
-        Queztl.Result result = docker("", line.split(" "));
-        assertThat(result.status()).as(result.toString()).isZero();
-        return result.out() + result.err();
-    }
-
-    private SavedImage saved(String name) throws Exception {
-        Path archive = folder.resolve("saved.tar");
-        done("save", "-o", archive.toString(), name);
-        return new SavedImage(archive, 07777);
-    }
-
+class BuildxTest extends BuildxFixture {
     @Test
     void context_givesTheImageOfTheClassicBuilder() throws Exception {
         Random random = new Random(1);
@@ -83,7 +44,7 @@ class BuildxTest extends DockerFixture {
         assertThat(done("build", "-q", "--label", "a=b", "."))
                 .isEqualTo(done("inspect", "-f", "{{.Id}}", "buildx:1"));
         Tool.run(
-                super.builder(
+                classic(
                         "build",
                         "--no-cache",
                         "-t",
@@ -119,7 +80,7 @@ class BuildxTest extends DockerFixture {
         Files.delete(folder.resolve("token"));
         // The folders of the test and the daemon, and the build cache. Disks are sparse.
         String search =
-                "tar -cSf - --warning=none \"$1\" \"$4\" $(find \"$2\" -name '*.qcow2' -mmin -10) | grep -acF -- \"$3\"";
+                "tar -cSf - --warning=none \"$1\" \"$4\" $(find \"$2\" -type f -mmin -10) | grep -acF -- \"$3\"";
         Path steps = CacheFolder.of(new Home(System.getenv())).root().resolve("images/steps");
         assertThat(
                         Tool.result(
@@ -219,25 +180,22 @@ class BuildxTest extends DockerFixture {
     }
 
     @Test
-    void inlineCache_drawsAWarning() throws Exception {
-        write("Dockerfile", "FROM IMAGE\nENV A=1\n");
-        Queztl.Result inline = docker("", "build", "--cache-to=type=inline", ".");
-        assertThat(inline.status()).as(inline.err()).isZero();
-        assertThat(inline.err()).contains("--cache-to is not applied");
-        assertThat(docker("", "build", ".").err()).doesNotContain("is not applied");
-    }
-
-    @Test
     void impossibleBuilds_sayWhy() throws Exception {
         write("Dockerfile", "FROM IMAGE\nRUN --mount=type=secret,id=key,required true\n");
+        write("runs", "FROM scratch\nRUN --mount=type=ssh,required true\n");
         write("missing", "FROM scratch\nCOPY none /\n");
         String[][] cases = {
             {"build .", "line 2: RUN failed: secret key: not found"},
             {"build -f missing .", "stat none: file does not exist"},
             {"build -f none .", "Cannot locate specified Dockerfile: none"},
             {"build --check .", "--check are not supported"},
-            {"build --platform linux/arm64 .", "use linux/amd64"},
-            {"builder prune -f --filter until=1h", "only as a whole"}
+            {"build --platform linux/arm64 .", "linux/arm64"},
+            {"build --platform linux/arm64 -f runs .", "FROM --platform=$BUILDPLATFORM"},
+            {"build --platform linux/amd64,linux/arm64 .", "--push"},
+            {"build --platform windows/amd64 .", "name one of Linux"},
+            {"build -f runs .", "SSH agent default: not found"},
+            {"build --build-arg SOURCE_DATE_EPOCH=today .", "expected seconds"},
+            {"builder prune -f --filter parents=1", "expected until, id or type"}
         };
         for (String[] each : cases) {
             Queztl.Result result = docker("", each[0].split(" "));

@@ -63,6 +63,8 @@ class BuiltinContainersTest extends DockerFixture {
                                         .formatted(LABEL, RYUK, id)))
                 .isEqualTo(id);
         assertThat(newest("ps -q -f label=other")).isEmpty();
+        assertThat(newest("ps -q --no-trunc -f label=org.testcontainers.ryuk=true")).isEqualTo(id);
+        assertThat(newest("inspect -f {{.Config.Env}} " + id)).startsWith("[PATH=");
         assertThat(newest("ps --format", "{{.Ports}} {{.Networks}}"))
                 .isEqualTo("127.0.0.1:%d->8080/tcp bridge".formatted(port(id, 8080)));
         assertThat(

@@ -8,6 +8,7 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -16,6 +17,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.IntStream;
 import java.util.zip.GZIPInputStream;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
@@ -40,6 +42,9 @@ final class SavedImage {
     /** The folders that Queztl adds to every image. */
     private final Set<String> added = new TreeSet<>();
 
+    /** All but the folders, after each layer that changes any of that. */
+    private final List<Map<String, String>> layers = new ArrayList<>();
+
     private final int modeBits;
 
     /**
@@ -59,6 +64,14 @@ final class SavedImage {
             byte[] bytes = Objects.requireNonNull(parts.get(String.valueOf(name)));
             InputStream in = new ByteArrayInputStream(bytes);
             layer(bytes.length > 0 && bytes[0] == 0x1f ? new GZIPInputStream(in) : in);
+            Map<String, String> files = new TreeMap<>(facts);
+            files.entrySet()
+                    .removeIf(each ->
+                            !each.getKey().startsWith("/") || each.getValue().startsWith("folder"));
+            files.keySet().removeAll(LEFT_BY_RUN);
+            if (!files.equals(layers.isEmpty() ? Map.of() : layers.getLast())) {
+                layers.add(files);
+            }
         }
     }
 
@@ -139,6 +152,21 @@ final class SavedImage {
         return e.isDirectory()
                 ? "folder " + both
                 : "file %s %08x".formatted(both, Arrays.hashCode(content.readAllBytes()));
+    }
+
+    /** The layers after which buildah's image has other files than this one. */
+    List<String> layerDifferences(SavedImage buildahs) {
+        if (layers.size() != buildahs.layers.size()) {
+            return List.of(
+                    "layers with files: Queztl <%d>, buildah <%d>"
+                            .formatted(layers.size(), buildahs.layers.size()));
+        }
+        return IntStream.range(0, layers.size())
+                .filter(i -> !layers.get(i).equals(buildahs.layers.get(i)))
+                .mapToObj(i ->
+                        "layer %d: Queztl <%s>, buildah <%s>"
+                                .formatted(i, layers.get(i), buildahs.layers.get(i)))
+                .toList();
     }
 
     /** The facts in which buildah's image differs from this one of Queztl's, one on each line. */

@@ -229,10 +229,38 @@ record ObjectSteps(Random random, Names names) {
                 image,
                 lines,
                 (engine, seen) -> {
+                    String old =
+                            engine.ask("GET /images/{name}/json", image)
+                                    .json()
+                                    .path("Id")
+                                    .asString("");
                     Reply reply = engine.ask("POST /build?rm=1&t=" + image, "", context);
-                    seen.put("fails", reply.text().contains("\"error\""));
+                    boolean fails = reply.text().contains("\"error\"");
+                    seen.put("fails", fails);
                     if (seen.status(reply)) {
                         describeImage(engine, seen, image);
+                    }
+                    if (!fails) {
+                        JsonNode history = engine.ask("GET /images/{name}/history", image).json();
+                        seen.put(
+                                "steps with files",
+                                history.valueStream()
+                                        .filter(each -> each.path("Size").asLong(0) > 0)
+                                        .map(each -> each.path("CreatedBy").asString(""))
+                                        .filter(step -> step.matches("(?s).*(COPY|echo ran).*"))
+                                        .map(step -> step.contains("COPY") ? "COPY" : "RUN")
+                                        .toList());
+                        seen.put(
+                                "layers",
+                                engine.ask("GET /images/{name}/json", image)
+                                        .json()
+                                        .at("/RootFS/Layers")
+                                        .size());
+                    }
+                    if (!old.isEmpty()) {
+                        seen.put(
+                                "the tag's former image",
+                                engine.ask("GET /images/{name}/json", old).status());
                     }
                 });
     }

@@ -127,7 +127,7 @@ class StoredDataTest {
         Set<String> mount = Set.of(steps.mounts().list().getFirst().key());
         try (BuildDisks build = BuildDisks.in(steps);
                 CacheDisks.Lease lease = steps.mounts().lease(mount, build)) {
-            assertThat(build.of(steps, steps.list().getFirst())).isNotNull();
+            assertThat(steps.list()).as("the disks of steps are made again as layers").isEmpty();
             Path disk = requireNonNull(lease.take(mount.iterator().next()));
             assertThat(read(disk, "/content/log")).isEqualTo("built\n");
         }
