@@ -22,6 +22,7 @@ import io.queztl.base.files.WorkFolder;
 import io.queztl.base.process.HostIo;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.oci.RootDisk;
+import io.queztl.images.disk.LayeredImage;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.Log;
 import io.queztl.runner.boot.DeferredEntrypoint;
@@ -153,6 +154,7 @@ final class StartRehearsal {
                 ImageConfig.class,
                 ImageGuest.class,
                 RootDisk.class,
+                LayeredImage.class,
                 EntrypointBoot.class,
                 DeferredEntrypoint.class,
                 ContainerSetup.class);

@@ -39,6 +39,7 @@ final class ClassPathJvm {
                     "-XX:TrimNativeHeapInterval=20000",
                     "-Djava.lang.invoke.MethodHandle.CUSTOMIZE_THRESHOLD=-1",
                     "-Djdk.reflect.useNativeAccessorOnly=true",
+                    "-Djdk.httpclient.bufsize=262144",
                     "--sun-misc-unsafe-memory-access=allow",
                     "-Xlog:all=off",
                     "-Xlog:all=error,aot*=off:stderr",

@@ -32,6 +32,9 @@ public interface ContentPeer extends Peers.Vital {
      */
     String install(GuestPart part, Map<String, Content> files) throws IOException;
 
+    /** Does nothing. A node that cannot read layered disks does not know this call. */
+    void requireLayeredDisks();
+
     /** Returns the kernel that the node's guests boot unless they name one. */
     String defaultKernel();
 }

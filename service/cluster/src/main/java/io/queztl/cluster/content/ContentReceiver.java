@@ -198,6 +198,9 @@ public final class ContentReceiver implements ContentPeer {
     }
 
     @Override
+    public void requireLayeredDisks() {}
+
+    @Override
     public String defaultKernel() {
         return KernelStore.of(home).chosen();
     }

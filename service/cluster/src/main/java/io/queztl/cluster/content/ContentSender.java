@@ -1,6 +1,9 @@
 package io.queztl.cluster.content;
 
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
+import io.queztl.images.disk.LayeredImage;
 import io.queztl.store.transfer.Content;
 import io.queztl.store.transfer.ContentStore;
 import io.queztl.store.transfer.FileSender;
@@ -28,11 +31,27 @@ public final class ContentSender {
 
     /** Identifies files, by their names at the other node. Each is hashed once in its life. */
     public Map<String, Content> identify(Map<String, Path> files) throws IOException {
+        if (files.keySet().stream().anyMatch(name -> name.endsWith(LayeredImage.SUFFIX))) {
+            requireLayeredDisks();
+        }
         Map<String, Content> contents = new TreeMap<>();
         for (Map.Entry<String, Path> file : files.entrySet()) {
             contents.put(file.getKey(), store.identify(file.getValue()));
         }
         return contents;
+    }
+
+    private void requireLayeredDisks() {
+        try {
+            peer.requireLayeredDisks();
+        } catch (CommandException e) {
+            // An unknown call has the same code as a node that does not answer.
+            String _ = peer.defaultKernel();
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "the other node's Queztl cannot read images that are stored as layers; upgrade that node.",
+                    e);
+        }
     }
 
     /**

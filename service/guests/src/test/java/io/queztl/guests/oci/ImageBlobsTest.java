@@ -56,7 +56,8 @@ class ImageBlobsTest {
     }
 
     private Path lowest(ImageStore.Image image) {
-        return LayerFile.unpacked(image.disk().getParent(), layers(image).getFirst().diffId());
+        return LayerFile.unpacked(
+                image.disk().resolveSibling("."), layers(image).getFirst().diffId());
     }
 
     private static String read(ImageStore.Image image, String path) throws IOException {
@@ -181,7 +182,7 @@ class ImageBlobsTest {
             ImageStore.Image loaded = store.make(config, List.of(blob), OWN);
             String digest = Blob.of(blob).digest();
             assertThat(exportedDigests(loaded)).startsWith(digest).endsWith(loaded.digest());
-            assertThat(Files.exists(LayerFile.blob(loaded.disk().getParent(), digest)))
+            assertThat(Files.exists(LayerFile.blob(loaded.disk().resolveSibling("."), digest)))
                     .isEqualTo(blob.equals(foreign));
         }
     }
@@ -189,7 +190,7 @@ class ImageBlobsTest {
     @Test
     void forgedLayerOfAnotherNode_isRefused() throws IOException {
         Path copy = Files.createDirectory(folder.resolve("copy"));
-        for (Path file : ImageFolder.entries(base.disk().getParent())) {
+        for (Path file : ImageFolder.entries(base.disk().resolveSibling("."))) {
             Files.copy(file, copy.resolve(file.getFileName()));
         }
         Path layer = copy.resolve(lowest(base).getFileName());

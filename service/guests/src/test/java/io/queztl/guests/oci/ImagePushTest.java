@@ -143,7 +143,7 @@ class ImagePushTest {
     @Test
     void damagedLayer_isNotSent() throws Exception {
         String diffId = Objects.requireNonNull(store.layers(image)).getFirst().diffId();
-        Path layer = LayerFile.unpacked(image.disk().getParent(), diffId);
+        Path layer = LayerFile.unpacked(image.disk().resolveSibling("."), diffId);
         FileTime seal = Files.getLastModifiedTime(layer);
         Files.write(layer, new byte[1], StandardOpenOption.WRITE);
         Files.setLastModifiedTime(layer, seal);

@@ -30,8 +30,9 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * What users have stored opens: {@code stored-1.zip} has an image and a kept disk as commit c127351
  * wrote them (docs/formats), and {@code stored-layers-1.zip} a built image with its layers; {@code
- * stored-derived-1.zip} has one whose disk is an overlay. Entries are {@code PATH@SIZE@OFFSET}, a
- * piece of a file each, for most of the disks is holes.
+ * stored-derived-1.zip} has one whose disk is an overlay. {@code stored-2.zip} has a layered image,
+ * and the disk of a VM of it. Entries are {@code PATH@SIZE@OFFSET}, a piece of a file each, for
+ * most of the disks is holes.
  */
 class StoredFormatsTest {
     private static final String KEPT = "stored by version 1\n";
@@ -121,6 +122,24 @@ class StoredFormatsTest {
             assertThat(overlay.format()).isEqualTo(ImageFormat.QCOW2);
             assertKept(overlay);
             assertKept(plain);
+        }
+    }
+
+    @Test
+    void layeredImage_andItsVm_open_andKeepTheirDigests() throws IOException {
+        unpack("stored-2.zip");
+        ImageStore store = new ImageStore(new CacheFolder(folder), new Home(Map.of()), line -> {});
+        ImageStore.Image image = store.stored(ImageReference.parse("layered:2"));
+        assertThat(RootDisk.damage(folder.resolve("vm"))).isNull();
+        for (DiskConfig each :
+                List.of(image.diskConfig(), RootDisk.existing(folder.resolve("vm")))) {
+            try (DiskImage disk =
+                    Images.open(each.location(), each.format(), new ImageOptions(true, true))) {
+                assertKept(disk);
+            }
+        }
+        try (ImageWork work = store.work()) {
+            assertThat(work.export(image).manifest().digest()).startsWith("sha256:45b26edb8186");
         }
     }
 

@@ -93,7 +93,7 @@ class WithoutHolesTest {
                     .until(() -> Files.exists(mount.resolve("mounted")));
             useFolders(mount);
             copyInEachWay("127.0.0.1:%d/os:1".formatted(registry.getAddress().getPort()));
-            damageSilently(mount.resolve("data/queztl/snapshots/imported/disk0.base.raw"));
+            damageSilently(mount.resolve("data/queztl/snapshots/imported/disk0.base.layers"));
             assertThat(own.run("doctor").out())
                     .containsPattern("--  data holes .* does not report holes, so backups")
                     .containsPattern("--  cache holes .* does not report holes, so snapshots");
@@ -129,7 +129,8 @@ class WithoutHolesTest {
         cheaply("snapshot", "check", "imported");
         FileTime modified = Files.getLastModifiedTime(base);
         try (RandomAccessFile file = new RandomAccessFile(base.toFile(), "rw")) {
-            file.write(1);
+            file.seek(4096);
+            file.write(0x55);
         }
         Files.setLastModifiedTime(base, modified);
         own.refused(9, "its checksum is wrong", "snapshot", "check", "imported");
