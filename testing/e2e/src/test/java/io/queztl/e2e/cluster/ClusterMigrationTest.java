@@ -7,6 +7,7 @@ import io.queztl.base.json.Json;
 import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.guests.oci.RootDisk;
+import io.queztl.images.disk.ImageAccess;
 import io.queztl.images.disk.Images;
 import io.queztl.store.transfer.ContentStore;
 import io.queztl.store.vm.VmStore;
@@ -45,7 +46,10 @@ class ClusterMigrationTest extends ClusterFixture {
         vm.verify(0);
 
         node(2).done("stop", "--force", "count");
-        long base = ContentStore.allocatedBytes(vm.stored().folder().resolve("base"));
+        long base = 0;
+        for (Path file : ImageAccess.withParts(RootDisk.backing(vm.stored().folder()))) {
+            base += ContentStore.allocatedBytes(file);
+        }
         long own = ContentStore.allocatedBytes(vm.stored().folder().resolve("root.qcow2"));
         Map<?, ?> back = migrate(2, "count", "node1");
         assertThat(back.get("live")).isEqualTo(false);
