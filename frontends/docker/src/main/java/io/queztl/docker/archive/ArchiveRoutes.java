@@ -15,7 +15,6 @@ import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
 import io.queztl.docker.image.StageConfig;
 import io.queztl.docker.image.StoredImages;
-import io.queztl.guests.oci.ChangedDisk;
 import io.queztl.guests.oci.DiskChanges;
 import io.queztl.guests.oci.DiskFolder;
 import io.queztl.guests.oci.ImageStore;
@@ -360,8 +359,9 @@ public final class ArchiveRoutes {
                     containers
                             .images()
                             .store()
-                            .make(
-                                    new ChangedDisk(disk.config(), base, "", true),
+                            .commit(
+                                    disk.config(),
+                                    base,
                                     Json.write(document).getBytes(StandardCharsets.UTF_8),
                                     repository.isEmpty()
                                             ? null

@@ -26,13 +26,22 @@ public final class DiskSpace {
         }
     }
 
+    /**
+     * Like {@link #require}, for the next bytes of a file in a work folder, whose end is unknown.
+     */
+    static void requireMore(Path file, long bytes) throws IOException {
+        Path folder = file.resolveSibling("..").normalize();
+        if (bytes > in(folder)) {
+            throw new FullException(full(folder, 0));
+        }
+    }
+
     /** Creates a file whose writes fail when only the reserved space is left. */
     static OutputStream guarded(Path file) throws IOException {
-        Path folder = file.resolveSibling(".").normalize();
         return new FilterOutputStream(Files.newOutputStream(file)) {
             @Override
             public void write(byte[] bytes, int start, int length) throws IOException {
-                require(folder, length);
+                requireMore(file, length);
                 out.write(bytes, start, length);
             }
         };

@@ -79,7 +79,7 @@ final class ImageDisk {
      */
     void write(Path folder, String key, List<String> volumes, @Nullable Path similar)
             throws IOException {
-        addFolders(tree, volumes);
+        addFolders(volumes);
         long bytes = Math.max(MIN_BYTES, Ext4Writer.stackedBytes(tree, span));
         try (LayeredWriter out = new LayeredWriter(folder.resolve(NAME), bytes, similar)) {
             Ext4Writer.writeStacked(
@@ -107,7 +107,7 @@ final class ImageDisk {
     }
 
     /** Adds the folders that every guest needs, and the image's volumes. */
-    static void addFolders(FileTree tree, List<String> volumes) throws IOException {
+    private void addFolders(List<String> volumes) throws IOException {
         for (String name : FOLDERS) {
             if (tree.find(name, false) == null) {
                 tree.add(name, addedFolder(name.equals("root") ? 0700 : 0755));

@@ -8,6 +8,7 @@ import io.queztl.base.json.JsonObject;
 import io.queztl.images.partition.DiskFormatException;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.Reasons;
+import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -15,7 +16,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Makes images from the layers of an {@link ImageWork}. Only their last step takes the lock. */
@@ -76,8 +76,9 @@ final class ImageMaker {
     }
 
     /** Adds a layer with the changes of a container to those of its image, if that has room. */
-    Source commit(ChangedDisk result, byte[] document) throws IOException {
-        ImageStore.Image base = result.base();
+    Source commit(DiskConfig disk, ImageStore.@Nullable Image image, byte[] document)
+            throws IOException {
+        ImageStore.Image base = image;
         LayerList stored = base == null ? null : catalog.layers(base.digest());
         List<Layer> layers = new ArrayList<>();
         int steps = 0;
@@ -91,10 +92,7 @@ final class ImageMaker {
                 new ImageHistory(JsonObject.parseDocument(document), steps, layers.size());
         if (base == null || history.changesFiles()) {
             layers.add(
-                    work.add(
-                            base == null ? null : base.diskConfig(),
-                            result.disk(),
-                            result.ranCommands() ? DiskChanges.OF_ENGINE : Set.of()));
+                    work.add(base == null ? null : base.diskConfig(), disk, DiskChanges.OF_ENGINE));
         }
         return Source.of(history.configuration(layers), layers, true);
     }

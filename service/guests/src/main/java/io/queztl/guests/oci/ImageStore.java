@@ -404,14 +404,20 @@ public final class ImageStore {
     }
 
     /**
-     * Creates an image from the layers of a disk's base and one with its changes.
+     * Creates an image from the layers of a container's image and one with its changes.
      *
+     * @param disk of the container, which no VM is using
+     * @param base the image that it began as; null if that has been deleted
      * @param document the configuration (OCI image specification) without {@code rootfs}; its
      *     history begins with the base's
      * @param reference its name; null for an image known only by its digest
      */
-    public Image make(ChangedDisk result, byte[] document, @Nullable ImageReference reference) {
-        return make(reference, maker -> maker.commit(result, document));
+    public Image commit(
+            DiskConfig disk,
+            @Nullable Image base,
+            byte[] document,
+            @Nullable ImageReference reference) {
+        return make(reference, maker -> maker.commit(disk, base, document));
     }
 
     private interface Making {

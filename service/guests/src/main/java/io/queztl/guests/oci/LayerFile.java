@@ -134,7 +134,6 @@ final class LayerFile {
      */
     static Unpacked unpack(InputStream archive, String diffId, Path file) throws IOException {
         MessageDigest sum = diffId.isEmpty() ? Digest.start() : Digest.start(diffId);
-        Path folder = file.resolveSibling(".").normalize();
         DataMap written;
         try {
             written =
@@ -142,7 +141,7 @@ final class LayerFile {
                             new DigestInputStream(
                                     new CopyingInputStream(archive, new Counter()), sum),
                             file,
-                            bytes -> DiskSpace.require(folder, bytes));
+                            bytes -> DiskSpace.requireMore(file, bytes));
         } catch (ZipException | EOFException e) {
             throw damaged(e);
         }

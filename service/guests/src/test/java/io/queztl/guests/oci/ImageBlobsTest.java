@@ -76,8 +76,9 @@ class ImageBlobsTest {
     }
 
     private ImageStore.Image derive(String history) {
-        return store.make(
-                new ChangedDisk(base.diskConfig(), base, "", false),
+        return store.commit(
+                base.diskConfig(),
+                base,
                 "{\"history\":[%s]}".formatted(history).getBytes(StandardCharsets.UTF_8),
                 OWN);
     }
