@@ -37,6 +37,7 @@ class SecretTypesTest {
             Set.of(
                     "AptSources.key",
                     "CacheDisks.key",
+                    "CachedStep.key",
                     "CheckpointPeer.key",
                     "ClusterService.key",
                     "OptionTable.key",
@@ -45,6 +46,7 @@ class SecretTypesTest {
                     "SettingChange.key",
                     "SettingInfo.key",
                     "Standby.key",
+                    "StepStore.key",
                     "VolumeChange.key",
                     "Volumes.key");
 
