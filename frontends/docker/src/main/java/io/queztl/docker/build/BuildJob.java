@@ -1,5 +1,7 @@
 package io.queztl.docker.build;
 
+import java.nio.file.Path;
+
 import io.queztl.api.spec.ImageReference;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
@@ -71,6 +73,7 @@ public final class BuildJob implements Closeable {
             return all;
         } finally {
             steps.removeVm();
+            steps.cacheDisks();
         }
     }
 
@@ -114,7 +117,7 @@ public final class BuildJob implements Closeable {
         String chain = CachedStep.chain(layers);
         DiskConfig disk = stacked.get(chain);
         if (disk == null) {
-            disk = RootDisk.config(work.disk(layers));
+            disk = RootDisk.config(cache.disk(layers) instanceof Path cached ? cached : work.disk(layers));
             stacked.put(chain, disk);
         }
         return disk;

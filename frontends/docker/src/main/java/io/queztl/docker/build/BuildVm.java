@@ -326,7 +326,6 @@ public final class BuildVm {
     /** Removes the containers and secrets of builds that ended with an earlier daemon. */
     public static void removeOrphans(Containers containers) throws IOException {
         StepSecrets.clean(containers.node().home());
-        StepAgents.clean(containers.node().home());
         for (Container container : containers.list()) {
             try {
                 String build = container.labels().get(LABEL);

@@ -50,6 +50,9 @@ final class StageWork {
     /** The keys of the cache mounts that this build has used. */
     private final Set<String> usedCaches = new HashSet<>();
 
+    /** The layers and disks that the first and the last change of this build were applied to. */
+    private final List<Map.Entry<List<Layer>, DiskConfig>> copiedOnto = new ArrayList<>();
+
     /** The VM of the last step. */
     private @Nullable BuildVm vm;
 
@@ -100,7 +103,11 @@ final class StageWork {
 
     private @Nullable Layer write(BuildStage stage, FileStep change, Instant now)
             throws IOException {
-        try (DiskFolder folder = DiskFolder.open(job.disk(stage.layers))) {
+        if (copiedOnto.size() > 1) {
+            copiedOnto.removeLast();
+        }
+        copiedOnto.add(Map.entry(List.copyOf(stage.layers), job.disk(stage.layers)));
+        try (DiskFolder folder = DiskFolder.open(copiedOnto.getLast().getValue())) {
             BuildTree tree = BuildTree.of(folder);
             tree.removeGuestFolders();
             StageFiles files = new StageFiles(tree);
@@ -190,6 +197,13 @@ final class StageWork {
         vm = next;
         chainOfVm = stage.chain();
         return next;
+    }
+
+    /** Caches the disks on which the next build is most likely to copy other files. */
+    void cacheDisks() {
+        copiedOnto.stream()
+                .filter(each -> !each.getKey().isEmpty())
+                .forEach(each -> job.cache().keepDisk(each.getKey(), Path.of(each.getValue().location())));
     }
 
     /** Removes the VM of the last step, if there is one. */

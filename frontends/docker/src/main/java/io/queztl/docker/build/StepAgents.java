@@ -1,17 +1,18 @@
 package io.queztl.docker.build;
 
+import java.util.ArrayList;
+import java.nio.channels.ServerSocketChannel;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
-import io.queztl.base.files.RuntimeFolder;
-import io.queztl.base.files.WorkFolder;
 import io.queztl.docker.dockerfile.DockerfileException;
 import io.queztl.docker.dockerfile.RunMount;
 import io.queztl.linux.Log;
-import io.queztl.linux.PrivateListener;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.channels.SocketChannel;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.List;
@@ -27,15 +28,14 @@ import org.jspecify.annotations.Nullable;
  * into the step's VM, and whose connections are carried to the client. No key leaves the client.
  */
 final class StepAgents implements Closeable {
-    private static final String PREFIX = "ssh-";
-
     /** For each agent. */
     private static final int MAX_CONNECTIONS = 64;
 
     /** By the index of the mount. */
-    private final Map<Integer, PrivateListener> listeners = new TreeMap<>();
+    private final Map<Integer, ServerSocketChannel> listeners = new TreeMap<>();
 
     private final Set<SocketChannel> connections = ConcurrentHashMap.newKeySet();
+    private final List<String> binds = new ArrayList<>();
     private final StepMounts mounts;
     private final BuildClient client;
     private @Nullable Path folder;
@@ -43,15 +43,6 @@ final class StepAgents implements Closeable {
     StepAgents(StepMounts mounts, BuildClient client) {
         this.mounts = mounts;
         this.client = client;
-    }
-
-    /** Deletes the sockets of a daemon that was killed. */
-    static void clean(Home home) throws IOException {
-        WorkFolder.clean(parent(home), PREFIX);
-    }
-
-    private static Path parent(Home home) {
-        return RuntimeFolder.of(home).path().resolve(".build");
     }
 
     /** Listens for each agent that the client offers. */
@@ -64,10 +55,13 @@ final class StepAgents implements Closeable {
             String id = flag.options().getOrDefault("id", "default");
             if (client.hasAgent(id)) {
                 if (folder == null) {
-                    folder = WorkFolder.make(Files.createDirectories(parent(home)), PREFIX);
+                    folder = StepSecrets.newFolder(home);
                 }
-                PrivateListener listener = PrivateListener.open(folder.resolve(String.valueOf(i)));
+                ServerSocketChannel listener = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
                 listeners.put(i, listener);
+                Path socket = folder.resolve(String.valueOf(i));
+                listener.bind(UnixDomainSocketAddress.of(socket));
+                binds.add(socket + ":" + socket(i));
                 Thread.ofVirtual().name("queztl-build-ssh").start(() -> accept(listener, id));
             } else if (flag.flag("required")) {
                 throw new DockerfileException(
@@ -77,12 +71,12 @@ final class StepAgents implements Closeable {
         }
     }
 
-    private void accept(PrivateListener listener, String id) {
+    private void accept(ServerSocketChannel listener, String id) {
         Semaphore free = new Semaphore(MAX_CONNECTIONS);
         try {
             while (true) {
                 free.acquireUninterruptibly();
-                SocketChannel channel = listener.channel().accept();
+                SocketChannel channel = listener.accept();
                 connections.add(channel);
                 Thread.ofVirtual()
                         .name("queztl-build-ssh")
@@ -109,9 +103,7 @@ final class StepAgents implements Closeable {
 
     /** The {@code Binds} of the step's container. */
     List<String> binds() {
-        return listeners.entrySet().stream()
-                .map(each -> each.getValue().path() + ":" + socket(each.getKey()))
-                .toList();
+        return binds;
     }
 
     /** The variable that names the first agent; none without an agent. */
@@ -126,7 +118,7 @@ final class StepAgents implements Closeable {
     @Override
     public void close() throws IOException {
         try {
-            for (PrivateListener each : listeners.values()) {
+            for (ServerSocketChannel each : listeners.values()) {
                 each.close();
             }
             for (SocketChannel each : connections) {

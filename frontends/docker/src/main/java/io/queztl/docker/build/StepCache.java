@@ -1,5 +1,8 @@
 package io.queztl.docker.build;
 
+import java.nio.file.Path;
+import io.queztl.base.QueztlVersion;
+
 import io.queztl.base.CommandException;
 import io.queztl.guests.oci.ImageWork;
 import io.queztl.guests.oci.Layer;
@@ -70,6 +73,30 @@ final class StepCache {
         Layer layer = derivation.make();
         keep(how, below, new StepStore.Step(Instant.now(), layer));
         return layer;
+    }
+
+    /** The disk of some layers, if an earlier build has cached it. */
+    @Nullable Path disk(List<Layer> layers) {
+        Path disk = store.takeDisk(nameOfDisk(layers), layers, work);
+        if (disk != null) {
+            used.add(nameOfDisk(layers));
+        }
+        return disk;
+    }
+
+    /** Caches the disk of some layers, unless it came from the cache. */
+    void keepDisk(List<Layer> layers, Path disk) {
+        try {
+            if (used.add(nameOfDisk(layers))) {
+                store.keepDisk(nameOfDisk(layers), disk, layers);
+            }
+        } catch (IOException | CommandException e) {
+            Log.debug(StepCache.class, "caching a disk, which only saves time", new IOException(e));
+        }
+    }
+
+    private static String nameOfDisk(List<Layer> layers) {
+        return CachedStep.digest("disk", QueztlVersion.TEXT, CachedStep.chain(layers));
     }
 
     /** Records which steps were used, and keeps the cache within its limits. */

@@ -54,9 +54,14 @@ final class StepSecrets implements Closeable {
         this.mounts = mounts;
     }
 
-    /** Deletes the archives of a daemon that was killed. */
+    /** Deletes the archives and sockets of a daemon that was killed. */
     static void clean(Home home) throws IOException {
         WorkFolder.clean(parent(home), PREFIX);
+    }
+
+    /** Creates a private folder for one step. */
+    static Path newFolder(Home home) throws IOException {
+        return WorkFolder.make(Files.createDirectories(parent(home)), PREFIX);
     }
 
     private static Path parent(Home home) {
@@ -81,7 +86,7 @@ final class StepSecrets implements Closeable {
             }
         }
         if (!values.isEmpty()) {
-            folder = WorkFolder.make(Files.createDirectories(parent(home)), PREFIX);
+            folder = newFolder(home);
             write(folder.resolve(SERIAL));
         }
     }

@@ -27,10 +27,19 @@ release() {
     umount -l "$1"
 }
 
-remove_stub() { [ -s "$1" ] || rm -f "$1"; }
+# unnoticed PROGRAM PATH: creates or removes a mount point. Its folder keeps its time, and so stays
+# out of the layer.
+unnoticed() {
+    touch -r "${2%/*}/" $mounts/.time && "$@" || return
+    touch -r $mounts/.time "${2%/*}/" 2>/dev/null || :
+}
+
+remove_stub() { [ -s "$1" ] || unnoticed rm "$1"; }
+
+remove_folder() { unnoticed rmdir "$1"; }
 
 make_folder() {
-    [ -d "${1:-/}" ] || { make_folder "${1%/*}" && mkdir "$1" && later rmdir "$1"; }
+    [ -d "${1:-/}" ] || { make_folder "${1%/*}" && unnoticed mkdir "$1" && later remove_folder "$1"; }
 }
 
 # find_disk SERIAL: sets $device, and makes the folder $mounts/SERIAL.
@@ -59,7 +68,7 @@ bind() {
     if [ -d "$1" ]; then
         make_folder "$2"
     elif [ ! -e "$2" ]; then
-        make_folder "${2%/*}" && touch "$2" && later remove_stub "$(realpath "$2")"
+        make_folder "${2%/*}" && unnoticed touch "$2" && later remove_stub "$(realpath "$2")"
     fi && mount --bind "$1" "$2" && later release "$2"
 }
 

@@ -1,5 +1,10 @@
 package io.queztl.guests.oci;
 
+import io.queztl.linux.DurableFiles;
+import io.queztl.images.disk.LayeredImage;
+import io.queztl.linux.SparseCopy;
+import java.nio.file.StandardCopyOption;
+
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.FileTrees;
 import io.queztl.linux.DataMap;
@@ -38,6 +43,7 @@ public final class StepStore {
 
     private static final String LOCK = "steps";
     private static final String RECORD = ".step";
+    private static final String DISK = ".disk";
     private static final long MAX_BYTES = 16L << 30;
 
     private final CacheFolder cache;
@@ -117,6 +123,54 @@ public final class StepStore {
     }
 
     /**
+     * Adds an entry with a disk of {@link ImageWork#disk}, but without its layers. Stacking them again
+     * would take time for each of their files.
+     */
+    public void keepDisk(String key, Path disk, List<Layer> layers) throws IOException {
+        Set<String> others = new HashSet<>();
+        layers.forEach(layer -> others.addAll(layer.fileNames()));
+        cache.locked(
+                LOCK,
+                () -> {
+                    Path part = Files.createTempDirectory(folder(), DurableFiles.PART);
+                    for (Path file : ImageFolder.entries(disk.resolveSibling("."))) {
+                        String name = String.valueOf(file.getFileName());
+                        if (name.startsWith(ImageDisk.NAME) && !others.contains(name)) {
+                            SparseCopy.linkOrCopy(file, part.resolve(name));
+                        }
+                    }
+                    DurableFiles.syncTree(part);
+                    FileTrees.deleteQuietly(folder().resolve(key + DISK));
+                    Files.move(part, folder().resolve(key + DISK), StandardCopyOption.ATOMIC_MOVE);
+                    VmFile.writeUnsynced(record(key), new Step(Instant.now(), null));
+                    return true;
+                });
+    }
+
+    /** Gives a build the disk of such an entry; null if it is missing or damaged. */
+    public @Nullable Path takeDisk(String key, List<Layer> layers, ImageWork work) {
+        try {
+            List<Path> files = find(key) == null ? List.of() : ImageFolder.entries(folder().resolve(key + DISK));
+            if (files.isEmpty()) {
+                return null;
+            }
+            Path home = Files.createDirectory(work.newFile());
+            for (Path file : files) {
+                SparseCopy.linkOrCopy(file, home.resolve(file.getFileName()));
+            }
+            try (DurableFiles.Draft _ = DurableFiles.draft(home)) {
+                for (Layer layer : layers) {
+                    work.linkInto(layer, home);
+                }
+            }
+            List<String> _ = LayeredImage.parts(home.resolve(ImageDisk.NAME));
+            return home.resolve(ImageDisk.NAME);
+        } catch (IOException e) {
+            return null; // the build stacks the layers again
+        }
+    }
+
+    /**
      * Marks the steps of a build as used. The earlier ones get the later times, so that they are
      * deleted last: without them, the others would not be found.
      */
@@ -157,6 +211,11 @@ public final class StepStore {
             long bytes = 0;
             for (String file : each.step.files()) {
                 bytes += counted.add(file) ? ownBytes(folder().resolve(file)) : 0;
+            }
+            if (Files.isDirectory(folder().resolve(each.key + DISK))) {
+                for (Path file : ImageFolder.entries(folder().resolve(each.key + DISK))) {
+                    bytes += ownBytes(file);
+                }
             }
             measured.add(new Entry(each.key, each.step, bytes, each.used));
         }
@@ -210,6 +269,7 @@ public final class StepStore {
         Set<String> used = new HashSet<>();
         for (Entry each : list()) {
             used.add(each.key + RECORD);
+            used.add(each.key + DISK);
             used.addAll(each.step.files());
         }
         for (String name : names()) {

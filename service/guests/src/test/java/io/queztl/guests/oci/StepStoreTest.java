@@ -70,6 +70,25 @@ class StepStoreTest {
     }
 
     @Test
+    void cachedDisk_needsItsLayers_andIsIgnoredWhenDamaged() throws Exception {
+        List<Layer> layers = List.of(keep("a", "x"));
+        try (ImageWork build = images.work()) {
+            store.keepDisk("d", build.disk(layers), layers);
+        }
+        store.trim();
+        try (ImageWork build = images.work();
+                DiskFolder files = DiskFolder.open(RootDisk.config(Objects.requireNonNull(store.takeDisk("d", layers, build))))) {
+            assertThat(files.read("/file", PIECE)).hasSize(PIECE).containsOnly('x');
+        }
+        Files.writeString(store.folder().resolve("d.disk/disk.layers"), "short");
+        try (ImageWork build = images.work()) {
+            assertThat(store.takeDisk("d", layers, build)).isNull();
+        }
+        store.delete(List.of("a"));
+        assertThat(isStored(layers.getFirst())).isFalse();
+    }
+
+    @Test
     void littleRoom_keepsTheFirstStepsOfTheLastBuild() throws Exception {
         Layer old = keep("old", "o");
         store.used(List.of("old"));

@@ -198,9 +198,8 @@ class BuildOracleTest extends DockerFixture {
             done("save", "-o", ourImage.toString(), id);
             int bits = setUserId ? 03777 : 07777;
             SavedImage saved = new SavedImage(ourImage, bits);
-            SavedImage theirs = new SavedImage(theirImage, bits);
-            differences = new ArrayList<>(saved.differences(theirs));
-            differences.addAll(saved.layerDifferences(theirs));
+            differences = new ArrayList<>(saved.differences(new SavedImage(theirImage, bits)));
+            differences.addAll(layerDifferences(saved, file, context, bits));
             docker("", "rmi", id);
         }
         docker("", "rmi", tag);
@@ -213,9 +212,17 @@ class BuildOracleTest extends DockerFixture {
     /** Starts a build into an archive. */
     private Process buildah(GeneratedDockerfile file, Path context, Path archive) throws Exception {
         Path text = Files.writeString(archive.resolveSibling("for-buildah"), file.textForBuildah());
+        return buildah(text, file.options, context, archive);
+    }
+
+    /** This takes a second build, since with {@code --layers} buildah loses the folders of WORKDIR. */
+    private List<String> layerDifferences(SavedImage ours, GeneratedDockerfile file, Path context, int bits)
+            throws Exception {
         List<String> options = new ArrayList<>(List.of("--layers", "--no-cache"));
         options.addAll(file.options);
-        return buildah(text, options, context, archive);
+        Path archive = context.resolveSibling("layers.tar");
+        String error = error(buildah(context.resolveSibling("for-buildah"), options, context, archive));
+        return error.isEmpty() ? ours.layerDifferences(new SavedImage(archive, bits)) : List.of("buildah --layers: " + error);
     }
 
     private Process buildah(Path text, List<String> options, Path context, Path archive)

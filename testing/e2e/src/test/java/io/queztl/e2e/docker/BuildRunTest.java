@@ -72,7 +72,7 @@ class BuildRunTest extends DockerFixture {
                         "--ulimit",
                         "nofile=321:321",
                         "--cpuset-cpus",
-                        "0",
+                        "1",
                         "--build-arg",
                         "UNUSED=1");
         assertThat(result.status()).as(result.toString()).isZero();
