@@ -1,7 +1,5 @@
 package io.queztl.docker.build;
 
-import java.nio.file.Path;
-
 import io.queztl.api.spec.ImageReference;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
@@ -19,6 +17,7 @@ import io.queztl.guests.registry.LayerProgress;
 import io.queztl.vmm.config.DiskConfig;
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -117,7 +116,9 @@ public final class BuildJob implements Closeable {
         String chain = CachedStep.chain(layers);
         DiskConfig disk = stacked.get(chain);
         if (disk == null) {
-            disk = RootDisk.config(cache.disk(layers) instanceof Path cached ? cached : work.disk(layers));
+            disk =
+                    RootDisk.config(
+                            cache.disk(layers) instanceof Path cached ? cached : work.disk(layers));
             stacked.put(chain, disk);
         }
         return disk;

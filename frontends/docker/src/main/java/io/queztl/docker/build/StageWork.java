@@ -203,7 +203,8 @@ final class StageWork {
     void cacheDisks() {
         copiedOnto.stream()
                 .filter(each -> !each.getKey().isEmpty())
-                .forEach(each -> job.cache().keepDisk(each.getKey(), Path.of(each.getValue().location())));
+                .forEach(each ->
+                        job.cache().keepDisk(each.getKey(), Path.of(each.getValue().location())));
     }
 
     /** Removes the VM of the last step, if there is one. */

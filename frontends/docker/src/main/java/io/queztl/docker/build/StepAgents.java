@@ -1,10 +1,5 @@
 package io.queztl.docker.build;
 
-import java.util.ArrayList;
-import java.nio.channels.ServerSocketChannel;
-import java.net.StandardProtocolFamily;
-import java.net.UnixDomainSocketAddress;
-
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.docker.dockerfile.DockerfileException;
@@ -12,8 +7,12 @@ import io.queztl.docker.dockerfile.RunMount;
 import io.queztl.linux.Log;
 import java.io.Closeable;
 import java.io.IOException;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -57,7 +56,8 @@ final class StepAgents implements Closeable {
                 if (folder == null) {
                     folder = StepSecrets.newFolder(home);
                 }
-                ServerSocketChannel listener = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
+                ServerSocketChannel listener =
+                        ServerSocketChannel.open(StandardProtocolFamily.UNIX);
                 listeners.put(i, listener);
                 Path socket = folder.resolve(String.valueOf(i));
                 listener.bind(UnixDomainSocketAddress.of(socket));

@@ -1,14 +1,13 @@
 package io.queztl.docker.build;
 
-import java.nio.file.Path;
-import io.queztl.base.QueztlVersion;
-
 import io.queztl.base.CommandException;
+import io.queztl.base.QueztlVersion;
 import io.queztl.guests.oci.ImageWork;
 import io.queztl.guests.oci.Layer;
 import io.queztl.guests.oci.StepStore;
 import io.queztl.linux.Log;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.LinkedHashSet;
 import java.util.List;

@@ -1,20 +1,19 @@
 package io.queztl.guests.oci;
 
-import io.queztl.linux.DurableFiles;
-import io.queztl.images.disk.LayeredImage;
-import io.queztl.linux.SparseCopy;
-import java.nio.file.StandardCopyOption;
-
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.FileTrees;
+import io.queztl.images.disk.LayeredImage;
 import io.queztl.linux.DataMap;
+import io.queztl.linux.DurableFiles;
 import io.queztl.linux.HostFile;
 import io.queztl.linux.LinuxException;
+import io.queztl.linux.SparseCopy;
 import io.queztl.store.vm.VmFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.time.Instant;
@@ -123,8 +122,8 @@ public final class StepStore {
     }
 
     /**
-     * Adds an entry with a disk of {@link ImageWork#disk}, but without its layers. Stacking them again
-     * would take time for each of their files.
+     * Adds an entry with a disk of {@link ImageWork#disk}, but without its layers. Stacking them
+     * again would take time for each of their files.
      */
     public void keepDisk(String key, Path disk, List<Layer> layers) throws IOException {
         Set<String> others = new HashSet<>();
@@ -150,7 +149,10 @@ public final class StepStore {
     /** Gives a build the disk of such an entry; null if it is missing or damaged. */
     public @Nullable Path takeDisk(String key, List<Layer> layers, ImageWork work) {
         try {
-            List<Path> files = find(key) == null ? List.of() : ImageFolder.entries(folder().resolve(key + DISK));
+            List<Path> files =
+                    find(key) == null
+                            ? List.of()
+                            : ImageFolder.entries(folder().resolve(key + DISK));
             if (files.isEmpty()) {
                 return null;
             }

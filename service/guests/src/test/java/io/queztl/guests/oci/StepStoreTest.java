@@ -77,7 +77,11 @@ class StepStoreTest {
         }
         store.trim();
         try (ImageWork build = images.work();
-                DiskFolder files = DiskFolder.open(RootDisk.config(Objects.requireNonNull(store.takeDisk("d", layers, build))))) {
+                DiskFolder files =
+                        DiskFolder.open(
+                                RootDisk.config(
+                                        Objects.requireNonNull(
+                                                store.takeDisk("d", layers, build))))) {
             assertThat(files.read("/file", PIECE)).hasSize(PIECE).containsOnly('x');
         }
         Files.writeString(store.folder().resolve("d.disk/disk.layers"), "short");

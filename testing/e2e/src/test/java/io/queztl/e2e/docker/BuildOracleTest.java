@@ -215,14 +215,19 @@ class BuildOracleTest extends DockerFixture {
         return buildah(text, file.options, context, archive);
     }
 
-    /** This takes a second build, since with {@code --layers} buildah loses the folders of WORKDIR. */
-    private List<String> layerDifferences(SavedImage ours, GeneratedDockerfile file, Path context, int bits)
-            throws Exception {
+    /**
+     * This takes a second build, since with {@code --layers} buildah loses the folders of WORKDIR.
+     */
+    private List<String> layerDifferences(
+            SavedImage ours, GeneratedDockerfile file, Path context, int bits) throws Exception {
         List<String> options = new ArrayList<>(List.of("--layers", "--no-cache"));
         options.addAll(file.options);
         Path archive = context.resolveSibling("layers.tar");
-        String error = error(buildah(context.resolveSibling("for-buildah"), options, context, archive));
-        return error.isEmpty() ? ours.layerDifferences(new SavedImage(archive, bits)) : List.of("buildah --layers: " + error);
+        String error =
+                error(buildah(context.resolveSibling("for-buildah"), options, context, archive));
+        return error.isEmpty()
+                ? ours.layerDifferences(new SavedImage(archive, bits))
+                : List.of("buildah --layers: " + error);
     }
 
     private Process buildah(Path text, List<String> options, Path context, Path archive)
