@@ -148,14 +148,14 @@ public final class HealthProbes implements AutoCloseable {
                                 && health.status() == Health.Status.STARTING;
                 long interval = early ? check.startIntervalMillis() : check.intervalMillis();
                 Load pause = new Load();
-                sleep(checkAtOnce ? 0 : Math.max(interval, PAUSE_FACTOR * took));
-                checkAtOnce = false;
+                sleep(checkAtOnce ? POLL_MILLIS : Math.max(interval, PAUSE_FACTOR * took));
                 boolean starts =
                         since(start) < check.startMillis()
                                 || since(start) < MIN_START_MILLIS && pause.isBusy();
                 Load own = new Load();
                 Health.Probe probe = probe();
                 took = own.millis();
+                checkAtOnce &= probe == null;
                 if (probe != null && !machine.ended()) {
                     health = health.after(probe, check.retries(), starts);
                     if (lock != null) {
