@@ -34,6 +34,9 @@ final class SavedImage {
     private static final Set<String> LEFT_BY_RUN =
             Set.of("/etc/hostname", "/etc/hosts", "/etc/resolv.conf");
 
+    /** buildah leaves the mount points of RUN in the image. */
+    private static final Set<String> MOUNT_POINTS = Set.of("/dev", "/proc", "/run", "/sys");
+
     private static final String PLAIN_FOLDER = "folder 755 0:0";
 
     /** The settings, and the files by absolute path: kind, mode, owner and content of each. */
@@ -176,8 +179,10 @@ final class SavedImage {
         for (Map.Entry<String, String> each : buildahs.facts.entrySet()) {
             // Docker creates the folder of a VOLUME when a container starts, buildah at times
             // before.
-            if (!each.getValue().equals(PLAIN_FOLDER)
-                    || !facts.containsKey("Volumes " + each.getKey())) {
+            boolean buildahsOwn =
+                    facts.containsKey("Volumes " + each.getKey())
+                            || MOUNT_POINTS.contains(each.getKey());
+            if (!each.getValue().equals(PLAIN_FOLDER) || !buildahsOwn) {
                 names.add(each.getKey());
             }
         }
