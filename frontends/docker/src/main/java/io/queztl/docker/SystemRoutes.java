@@ -12,11 +12,9 @@ import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
 import io.queztl.docker.image.ImageRoutes;
-import io.queztl.docker.image.StoredImages;
 import io.queztl.docker.volume.VolumeRoutes;
 import io.queztl.guests.registry.DockerSettings;
 import io.queztl.linux.UsableMemory;
-import io.queztl.store.snapshot.ReadyStore;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -198,12 +196,9 @@ public final class SystemRoutes {
         users.forEach(container -> counts.merge(container.get("ImageID"), 1, Integer::sum));
         for (Map<String, @Nullable Object> image : all) {
             image.put("Containers", counts.getOrDefault(image.get("Id"), 0));
-            image.put("SharedSize", 0); // each image has a disk of its own
         }
-        long bytes = 0;
-        for (StoredImages.Stored each : containers.images().list()) {
-            bytes += each.image().bytes();
-        }
+        containers.images().addSharedSizes(all);
+        long bytes = containers.images().bytes(containers.images().list());
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
         members.put("LayersSize", bytes);
         members.put("Images", wants(exchange, "image") ? all : null);
@@ -222,17 +217,7 @@ public final class SystemRoutes {
 
     private List<Map<String, Object>> steps() throws IOException {
         List<Map<String, Object>> lines = new ArrayList<>();
-        List<CacheRecord> records = new ArrayList<>(CacheRecord.list(containers.images().steps()));
-        for (ReadyStore.Entry each : new ReadyStore(containers.node().home()).list()) {
-            records.add(
-                    new CacheRecord(
-                            each.key(),
-                            "ready-snapshot",
-                            each.bytes(),
-                            each.created(),
-                            each.used()));
-        }
-        for (CacheRecord each : records) {
+        for (CacheRecord each : CacheRecord.list(containers.node().home())) {
             Map<String, Object> line = new LinkedHashMap<>();
             line.put("ID", each.id());
             line.put("Type", each.type());

@@ -27,10 +27,19 @@ release() {
     umount -l "$1"
 }
 
-remove_stub() { [ -s "$1" ] || rm -f "$1"; }
+# unnoticed PROGRAM PATH: creates or removes a mount point. Its folder keeps its time, and so stays
+# out of the layer.
+unnoticed() {
+    touch -r "${2%/*}/" $mounts/.time && "$@" || return
+    touch -r $mounts/.time "${2%/*}/" 2>/dev/null || :
+}
+
+remove_stub() { [ -s "$1" ] || unnoticed rm "$1"; }
+
+remove_folder() { unnoticed rmdir "$1"; }
 
 make_folder() {
-    [ -d "${1:-/}" ] || { make_folder "${1%/*}" && mkdir "$1" && later rmdir "$1"; }
+    [ -d "${1:-/}" ] || { make_folder "${1%/*}" && unnoticed mkdir "$1" && later remove_folder "$1"; }
 }
 
 # find_disk SERIAL: sets $device, and makes the folder $mounts/SERIAL.
@@ -54,13 +63,25 @@ mount_disk() {
 # The disk is a tar archive, and /dev is in memory.
 unpack_disk() { find_disk "$1" && tar -x --numeric-owner -f "$device" -C "$mounts/$1"; }
 
-# mount_path SERIAL/NAME TARGET
-mount_path() {
-    if [ -d "$mounts/$1" ]; then
+# bind SOURCE TARGET
+bind() {
+    if [ -d "$1" ]; then
         make_folder "$2"
     elif [ ! -e "$2" ]; then
-        make_folder "${2%/*}" && touch "$2" && later remove_stub "$(realpath "$2")"
-    fi && mount --bind "$mounts/$1" "$2" && later release "$2"
+        make_folder "${2%/*}" && unnoticed touch "$2" && later remove_stub "$(realpath "$2")"
+    fi && mount --bind "$1" "$2" && later release "$2"
+}
+
+# mount_path SERIAL/NAME TARGET
+mount_path() { bind "$mounts/$1" "$2"; }
+
+# mount_socket SOCKET TARGET OWNER MODE: the relay creates the socket while the guest starts.
+mount_socket() {
+    for _ in $(seq 1200); do
+        [ ! -S "$1" ] || break
+        sleep 0.1
+    done
+    chown "$3" "$1" && chmod "$4" "$1" && bind "$1" "$2"
 }
 
 # mount_tmpfs OPTIONS TARGET

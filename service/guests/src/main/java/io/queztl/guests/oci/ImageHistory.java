@@ -2,7 +2,6 @@ package io.queztl.guests.oci;
 
 import io.queztl.base.json.Json;
 import io.queztl.base.json.JsonObject;
-import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -15,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * The history in an image's configuration. It must have exactly one entry without {@code
  * empty_layer} for each layer (OCI image specification, "Image Configuration").
  */
-final class ImageHistory {
+public final class ImageHistory {
     private static final String EMPTY = "empty_layer";
 
     private final JsonObject config;
@@ -23,15 +22,20 @@ final class ImageHistory {
     private final List<Map<String, @Nullable Object>> own = new ArrayList<>();
 
     /**
-     * @param base the image whose history the configuration begins with; null for none
+     * @param count how many entries at the beginning of the history are those of a base image
+     * @param layers how many layers that has
      */
-    ImageHistory(JsonObject config, @Nullable ImageBlobs base) throws IOException {
+    ImageHistory(JsonObject config, int count, int layers) {
         this.config = config;
-        int count = base == null ? 0 : base.config().document().objects("history").size();
         for (JsonObject each : config.objects("history")) {
             (inherited.size() < count ? inherited : own).add(new LinkedHashMap<>(each.members()));
         }
-        fit(inherited, base == null ? 0 : base.layers().size());
+        fit(inherited, layers);
+    }
+
+    /** Returns the entries of an image that has so many layers; the list may be changed. */
+    public static List<Map<String, @Nullable Object>> of(JsonObject config, int layers) {
+        return new ImageHistory(config, Integer.MAX_VALUE, layers).inherited;
     }
 
     private static List<Map<String, @Nullable Object>> withFiles(
