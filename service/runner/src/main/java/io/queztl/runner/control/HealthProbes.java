@@ -148,7 +148,7 @@ public final class HealthProbes implements AutoCloseable {
                                 && health.status() == Health.Status.STARTING;
                 long interval = early ? check.startIntervalMillis() : check.intervalMillis();
                 Load pause = new Load();
-                sleep(checkAtOnce ? POLL_MILLIS : Math.max(interval, PAUSE_FACTOR * took));
+                sleep(checkAtOnce ? 0 : Math.max(interval, PAUSE_FACTOR * took));
                 boolean starts =
                         since(start) < check.startMillis()
                                 || since(start) < MIN_START_MILLIS && pause.isBusy();
@@ -156,6 +156,9 @@ public final class HealthProbes implements AutoCloseable {
                 Health.Probe probe = probe();
                 took = own.millis();
                 checkAtOnce &= probe == null;
+                if (checkAtOnce) {
+                    Thread.sleep(POLL_MILLIS);
+                }
                 if (probe != null && !machine.ended()) {
                     health = health.after(probe, check.retries(), starts);
                     if (lock != null) {
