@@ -25,7 +25,6 @@ import org.jspecify.annotations.Nullable;
  * so all members of a revision run the same image, whatever becomes of the user's name for it.
  */
 final class GroupImages {
-    private static final String REPOSITORIES = "localhost/queztl-group/";
     private static final int TAG_DIGITS = 16;
 
     private final Cluster cluster;
@@ -53,7 +52,7 @@ final class GroupImages {
     private static ImageReference pinned(String group, String digest) {
         int hash = digest.indexOf(':') + 1;
         return ImageReference.parse(
-                REPOSITORIES + group + ":" + digest.substring(hash, hash + TAG_DIGITS));
+                ImageStore.OF_GROUPS + group + ":" + digest.substring(hash, hash + TAG_DIGITS));
     }
 
     /** Returns whether this node has an image under the user's name. */
@@ -145,7 +144,7 @@ final class GroupImages {
             ImageStore store = store(_ -> {});
             for (ImageStore.Image image : store.list()) {
                 String name = image.reference();
-                if (name.startsWith(REPOSITORIES)
+                if (name.startsWith(ImageStore.OF_GROUPS)
                         && !needed.contains(name)
                         && !needed(cluster.store().latest()).contains(name)) {
                     store.remove(ImageReference.parse(name));

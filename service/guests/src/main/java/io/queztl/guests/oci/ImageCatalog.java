@@ -237,6 +237,7 @@ final class ImageCatalog {
             for (Name other : each.names()) {
                 if (other.digest().equals(former.digest())
                         && !other.reference().equals(reference)
+                        && !other.reference().startsWith(ImageStore.OF_GROUPS)
                         && each.has(other.digest())) {
                     return;
                 }
@@ -250,7 +251,9 @@ final class ImageCatalog {
         String placeholder = unnamed(digest);
         if (!reference.equals(placeholder)) {
             folder.setName(reference, digest);
-            folder.removeName(placeholder);
+            if (!reference.startsWith(ImageStore.OF_GROUPS)) {
+                folder.removeName(placeholder);
+            }
         } else if (folder.names().stream().noneMatch(each -> each.digest().equals(digest))) {
             folder.setName(placeholder, digest);
         }

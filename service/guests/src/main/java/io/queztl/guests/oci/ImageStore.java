@@ -39,6 +39,9 @@ import org.jspecify.annotations.Nullable;
  * ImageCatalog}).
  */
 public final class ImageStore {
+    /** How the names begin that groups give and remove. An image does not depend on one. */
+    public static final String OF_GROUPS = "localhost/queztl-group/";
+
     private static final String FACTS = ImageFiles.FACTS;
     private static final String CONFIG = ImageFiles.CONFIG;
 

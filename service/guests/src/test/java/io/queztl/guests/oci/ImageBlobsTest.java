@@ -156,6 +156,16 @@ class ImageBlobsTest {
     }
 
     @Test
+    void movedTag_leavesItsImage_alsoWhenAGroupReleasesIt() throws IOException {
+        ImageStore.Image first = derive("{}");
+        ImageReference pinned = ImageReference.parse(ImageStore.OF_GROUPS + "web:1");
+        store.name(first, pinned);
+        derive("{\"comment\":\"second\"}");
+        store.remove(pinned);
+        assertThat(store.list()).extracting(ImageStore.Image::digest).contains(first.digest());
+    }
+
+    @Test
     void pulledBlob_isNotStored_butFetchedAgainOrCompressedAnew() throws IOException {
         assertThat(base.disk().getParent()).isDirectoryNotContaining("glob:**.layer");
         List<String> fetched = exportedDigests(base);
