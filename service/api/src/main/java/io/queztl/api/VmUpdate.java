@@ -2,6 +2,7 @@ package io.queztl.api;
 
 import io.queztl.api.spec.PlacementSpec;
 import io.queztl.api.spec.Restart;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -69,53 +70,17 @@ public record VmUpdate(
 
     /** Returns a copy that also adds devices. */
     public VmUpdate adding(DeviceSet other) {
-        return new VmUpdate(
-                name,
-                restart,
-                cpus,
-                memoryBytes,
-                limits,
-                ha,
-                other,
-                remove,
-                storage,
-                maxCpus,
-                maxMemoryBytes,
-                restarts);
+        return edited(draft -> draft.add = other);
     }
 
     /** Returns a copy that also removes devices. */
     public VmUpdate removing(DeviceSet other) {
-        return new VmUpdate(
-                name,
-                restart,
-                cpus,
-                memoryBytes,
-                limits,
-                ha,
-                add,
-                other,
-                storage,
-                maxCpus,
-                maxMemoryBytes,
-                restarts);
+        return edited(draft -> draft.remove = other);
     }
 
     /** Returns a copy that also moves the root disk. */
     public VmUpdate withStorage(@Nullable String other) {
-        return new VmUpdate(
-                name,
-                restart,
-                cpus,
-                memoryBytes,
-                limits,
-                ha,
-                add,
-                remove,
-                other,
-                maxCpus,
-                maxMemoryBytes,
-                restarts);
+        return edited(draft -> draft.storage = other);
     }
 
     /** Whether it adds or removes anything. */
@@ -125,87 +90,33 @@ public record VmUpdate(
 
     /** Returns a copy that also sets the failover mode. */
     public VmUpdate withHa(PlacementSpec.@Nullable Ha other) {
-        return new VmUpdate(
-                name,
-                restart,
-                cpus,
-                memoryBytes,
-                limits,
-                other,
-                add,
-                remove,
-                storage,
-                maxCpus,
-                maxMemoryBytes,
-                restarts);
+        return edited(draft -> draft.ha = other);
     }
 
     /** Returns a copy that also renames the VM. */
     public VmUpdate withName(@Nullable String other) {
-        return new VmUpdate(
-                other,
-                restart,
-                cpus,
-                memoryBytes,
-                limits,
-                ha,
-                add,
-                remove,
-                storage,
-                maxCpus,
-                maxMemoryBytes,
-                restarts);
+        return edited(draft -> draft.name = other);
     }
 
     /** Returns a copy that also sets the restart policy. */
     public VmUpdate withRestart(@Nullable Restart other) {
-        return new VmUpdate(
-                name,
-                other,
-                cpus,
-                memoryBytes,
-                limits,
-                ha,
-                add,
-                remove,
-                storage,
-                maxCpus,
-                maxMemoryBytes,
-                restarts);
+        return edited(draft -> draft.restart = other);
     }
 
     /** Returns a copy that also sets vCPUs and memory. */
     public VmUpdate withSize(@Nullable Long otherCpus, @Nullable Long otherMemoryBytes) {
-        return new VmUpdate(
-                name,
-                restart,
-                otherCpus,
-                otherMemoryBytes,
-                limits,
-                ha,
-                add,
-                remove,
-                storage,
-                maxCpus,
-                maxMemoryBytes,
-                restarts);
+        return edited(draft -> {
+            draft.cpus = otherCpus;
+            draft.memoryBytes = otherMemoryBytes;
+        });
     }
 
     /** Returns a copy that also sets the maximums. */
     public VmUpdate withMaximum(@Nullable Long otherCpus, @Nullable Long otherMemoryBytes) {
-        return new VmUpdate(
-                name,
-                restart,
-                cpus,
-                memoryBytes,
-                limits,
-                ha,
-                add,
-                remove,
-                storage,
-                otherCpus,
-                otherMemoryBytes,
-                restarts);
+        return edited(draft -> {
+            draft.maxCpus = otherCpus;
+            draft.maxMemoryBytes = otherMemoryBytes;
+        });
     }
 
     /** Whether it sets a maximum. */
@@ -215,35 +126,45 @@ public record VmUpdate(
 
     /** Returns a copy that also sets limits. */
     public VmUpdate withLimits(@Nullable String other) {
-        return new VmUpdate(
-                name,
-                restart,
-                cpus,
-                memoryBytes,
-                other,
-                ha,
-                add,
-                remove,
-                storage,
-                maxCpus,
-                maxMemoryBytes,
-                restarts);
+        return edited(draft -> draft.limits = other);
     }
 
     /** Returns a copy that also sets what a reboot does. */
     public VmUpdate withRestarts(@Nullable Boolean other) {
+        return edited(draft -> draft.restarts = other);
+    }
+
+    private VmUpdate edited(Consumer<Draft> edit) {
+        Draft draft = new Draft();
+        edit.accept(draft);
         return new VmUpdate(
-                name,
-                restart,
-                cpus,
-                memoryBytes,
-                limits,
-                ha,
-                add,
-                remove,
-                storage,
-                maxCpus,
-                maxMemoryBytes,
-                other);
+                draft.name,
+                draft.restart,
+                draft.cpus,
+                draft.memoryBytes,
+                draft.limits,
+                draft.ha,
+                draft.add,
+                draft.remove,
+                draft.storage,
+                draft.maxCpus,
+                draft.maxMemoryBytes,
+                draft.restarts);
+    }
+
+    /** The components, while a copy is made. */
+    private final class Draft {
+        @Nullable String name = name();
+        @Nullable Restart restart = restart();
+        @Nullable Long cpus = cpus();
+        @Nullable Long memoryBytes = memoryBytes();
+        @Nullable String limits = limits();
+        PlacementSpec.@Nullable Ha ha = ha();
+        DeviceSet add = add();
+        DeviceSet remove = remove();
+        @Nullable String storage = storage();
+        @Nullable Long maxCpus = maxCpus();
+        @Nullable Long maxMemoryBytes = maxMemoryBytes();
+        @Nullable Boolean restarts = restarts();
     }
 }
