@@ -6,6 +6,7 @@ import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.Member;
 import io.queztl.cluster.state.Setting;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.CheckpointStatus;
 import io.queztl.store.vm.Place;
@@ -114,8 +115,9 @@ final class Protection implements Feed.Listener, AutoCloseable {
         if (!vm.running()) {
             feeds.values().forEach(Feed::disconnect);
         }
-        // A stop, or a change of its settings, is followed by a checkpoint at once.
-        Object now = List.of(vm.running(), interval(state), vm.definitionRevision());
+        // A stop, or a change that the journals lack, is followed by a checkpoint at once.
+        long variables = vm.folder().resolve(StoredIdentity.VARIABLES).toFile().lastModified();
+        Object now = List.of(vm.running(), interval(state), vm.definitionRevision(), variables);
         if (!now.equals(phase)) {
             phase = now;
             phaseBegan = Instant.now();
