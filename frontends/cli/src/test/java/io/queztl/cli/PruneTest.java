@@ -119,7 +119,7 @@ class PruneTest extends CliFixture {
         String planned = done("prune", "--all", "--dry-run");
 
         assertThat(done("prune", "-af"))
-                .isEqualTo(planned.replace("temporary layers\n", "")) // they go with an image
+                .isEqualTo(planned)
                 .startsWith("vms old\nimages docker.io/library/pulled:latest\n");
         assertThat(caches).noneMatch(Files::exists);
         assertThat(data).allMatch(Files::exists);
