@@ -14,6 +14,7 @@ import io.queztl.api.spec.ImageConfig;
 import io.queztl.api.spec.Restart;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecBuilder;
+import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
@@ -166,11 +167,13 @@ final class StartRehearsal {
 
         VmStore store = VmStore.of(new Home(Map.of("XDG_DATA_HOME", scratch.toString())));
         VmMetadata metadata = new VmMetadata(Instant.now(), scratch, Restart.NO, false, Map.of());
-        StoredVm stored = store.get(store.create(metadata, "").id());
         if (restores && vm.spec().guest() instanceof Guest.Image image) {
-            start(home, harmless(vm.spec(), image, scratch), stored);
+            VmSpec spec = harmless(vm.spec(), image, scratch);
+            String description = VmSpecJson.write(spec.named(null), home);
+            start(home, spec, store.get(store.create(metadata, description).id()));
             return;
         }
+        StoredVm stored = store.get(store.create(metadata, "").id());
         try (VmLock lock = VmLock.take(stored)) {
             lock.started(NAME, _ -> {});
             PersistentRun.record(
