@@ -44,7 +44,7 @@ class ImageLayersTest extends DockerFixture {
     }
 
     @Test
-    void builtImage_addsOneLayer_andSurvivesPushPullSaveAndLoad() throws Exception {
+    void builtImage_addsALayerForEachStep_andSurvivesPushPullSaveAndLoad() throws Exception {
         useOwnImage();
         try (LocalRegistry registry = LocalRegistry.start(folder)) {
             String base = registry.host() + "/base:1";
@@ -53,15 +53,16 @@ class ImageLayersTest extends DockerFixture {
             assertThat(done("push", base)).contains("digest: " + digest(image));
 
             build(app, "COPY five /a\nCOPY five /b\nENV A=b\n");
-            assertThat(layers(app)).hasSize(2).startsWith(layers(image).getFirst());
+            assertThat(layers(app)).hasSize(3).startsWith(layers(image).getFirst());
             assertThat(done("history", "-H=false", "--format={{.Size}} {{.CreatedBy}}", app))
-                    .matches("0 ENV A=b\n10 COPY five /b\n0 COPY five /a\n[0-9]{6,} \n");
+                    .matches("0 ENV A=b\n5 COPY five /b\n5 COPY five /a\n[0-9]{6,} \n");
             String identity = inspect(app, IDENTITY);
-            assertThat(done("push", app))
-                    .containsOnlyOnce("Pushed")
-                    .contains("Mounted from base", digest(app));
+            String pushed = done("push", app);
+            assertThat(pushed).contains("Mounted from base", digest(app));
+            assertThat(pushed.lines()).filteredOn(line -> line.endsWith("Pushed")).hasSize(2);
 
             done("rmi", app);
+            done("builder", "prune", "-af");
             assertThat(done("pull", app)).containsOnlyOnce("Already exists");
             assertThat(inspect(app, IDENTITY)).isEqualTo(identity);
             done("save", "-o", folder + "/saved.tar", app, base);
@@ -93,10 +94,10 @@ class ImageLayersTest extends DockerFixture {
                 "touch -r /d/five /gone; echo -n other >/d/five; touch -r /gone /d/five; busybox rm /gone");
         done("commit", "c", "app:2");
         done("rm", "-f", "c");
-        assertThat(layers("app:2")).hasSize(3).containsSequence(layers("app:1"));
+        assertThat(layers("app:2")).hasSize(4).containsSequence(layers("app:1"));
         assertThat(done("history", "-H=false", "--format={{.Size}} {{.CreatedBy}}", "app:2"))
                 .startsWith("5 sleep 1000\n")
-                .contains("0 COPY five");
+                .contains("5 COPY five");
 
         done("save", "-o", folder + "/saved.tar", "app:2");
         tool("tar -xf saved.tar --one-top-level");

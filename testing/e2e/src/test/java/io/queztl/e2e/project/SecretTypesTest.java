@@ -40,6 +40,7 @@ class SecretTypesTest {
                     "CachedStep.key",
                     "CheckpointPeer.key",
                     "ClusterService.key",
+                    "Identity.key",
                     "OptionTable.key",
                     "ReadyStore.key",
                     "SavedStarts.key",
