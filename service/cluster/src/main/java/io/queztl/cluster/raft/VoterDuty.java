@@ -150,7 +150,10 @@ final class VoterDuty {
                 || !Files.exists(seats.resolve(Long.toString(seat.number())))) {
             return false;
         }
-        if (witnessed > mark.position() && (voter == null || witnessed > voter.position())) {
+        // What the others saw before this seat was granted says nothing of its log.
+        if (witnessed >= seat.number()
+                && witnessed > mark.position()
+                && (voter == null || witnessed > voter.position())) {
             doubted = seat.number();
         }
         if (doubted != seat.number()) {
