@@ -11,6 +11,7 @@ import io.queztl.api.cluster.NodeInfo;
 import io.queztl.api.control.Operation;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Tool;
+import io.queztl.node.DaemonClient;
 import io.queztl.node.LocalNode;
 import io.queztl.store.vm.AsideStore;
 import io.queztl.store.vm.StoredVm;
@@ -160,6 +161,11 @@ final class FailingCluster implements AutoCloseable {
     void kill(int node) throws Exception {
         freeze(node);
         signal("KILL", Objects.requireNonNull(frozen.remove(node)));
+        // Otherwise heal() would not restart it, and the next call would, without the launcher.
+        await("the end of node " + node)
+                .until(() ->
+                        nodes.processes(node, "--module-path").isEmpty()
+                                && !new DaemonClient(nodes.home(node)).isRunning());
     }
 
     /** Waits until a node has set a VM aside. */

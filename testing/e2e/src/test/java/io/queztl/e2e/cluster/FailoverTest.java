@@ -20,7 +20,6 @@ import io.queztl.base.files.FileTrees;
 import io.queztl.base.process.ProcessText;
 import io.queztl.e2e.daemon.Api;
 import io.queztl.e2e.support.OwnFolders;
-import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.ThroughLauncher;
 import io.queztl.e2e.support.TinyKernel;
 import io.queztl.e2e.support.Tool;
@@ -529,13 +528,7 @@ class FailoverTest {
 
         cluster.kill(own);
         cluster.kill(third);
-        // A leader needs a moment to notice that it has lost its quorum.
-        Queztl.Result recovery =
-                await("the loss of the quorum")
-                        .until(
-                                () -> cluster.on(other).run("cluster", "recover"),
-                                result -> !result.err().contains("has a quorum"));
-        assertThat(recovery.status()).as(recovery.err()).isZero();
+        cluster.on(other).done("cluster", "recover");
         vm.awaitIntact(other);
 
         cluster.on(other).done("cluster", "demo", "--down");
