@@ -40,6 +40,9 @@ import org.testcontainers.utility.DockerImageName;
 class ContainersTest {
     private static final String REGISTRY = System.getProperty("registry") + "/";
 
+    /** Only a hang reaches this. A busy host can exceed Testcontainers' own limit of a minute. */
+    private static final Duration START_LIMIT = Duration.ofMinutes(10);
+
     private static PostgreSQLContainer postgres() {
         return new PostgreSQLContainer(
                 DockerImageName.parse(REGISTRY + "postgres:15")
@@ -54,7 +57,7 @@ class ContainersTest {
     /** Starts it, and says how long that took. */
     private static void start(String what, GenericContainer<?> container) {
         long before = System.nanoTime();
-        container.start();
+        container.withStartupTimeout(START_LIMIT).start();
         System.err.printf("started %s in %.1f s%n", what, (System.nanoTime() - before) / 1e9);
     }
 
@@ -129,9 +132,9 @@ class ContainersTest {
                         redis().withNetwork(network).withNetworkAliases("cache");
                 GenericContainer<?> client =
                         redis().withNetwork(network).withCommand("sleep", "1000")) {
-            server.start();
+            start("the server of a network", server);
             client.withExposedPorts();
-            client.start();
+            start("its client", client);
             assertEquals(
                     "PONG\n",
                     client.execInContainer("redis-cli", "-h", "cache", "ping").getStdout());
@@ -147,9 +150,7 @@ class ContainersTest {
         try (ServerSocket service = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
                 GenericContainer<?> client =
                         redis().withCreateContainerCmdModifier(order -> order.withHealthcheck(check))
-                                .waitingFor(
-                                        Wait.forHealthcheck()
-                                                .withStartupTimeout(Duration.ofMinutes(10)))) {
+                                .waitingFor(Wait.forHealthcheck())) {
             Testcontainers.exposeHostPorts(service.getLocalPort());
             Thread greeter =
                     new Thread(() -> {
@@ -173,7 +174,7 @@ class ContainersTest {
     @Test
     void reuse_findsTheContainerAgain() {
         try (GenericContainer<?> first = redis().withReuse(true)) {
-            first.start();
+            start("a container to reuse", first);
             GenericContainer<?> second = redis().withReuse(true);
             second.start();
             assertEquals(first.getContainerId(), second.getContainerId());
@@ -185,7 +186,9 @@ class ContainersTest {
         String text = "version: '2.4'\nservices:\n  cache:\n    image: " + REGISTRY + "redis:7\n";
         Path file = Files.writeString(folder.resolve("compose.yml"), text);
         try (DockerComposeContainer<?> all = new DockerComposeContainer<>(file.toFile())) {
-            all.withExposedService("cache_1", 6379).start();
+            all.withExposedService(
+                            "cache_1", 6379, Wait.forListeningPort().withStartupTimeout(START_LIMIT))
+                    .start();
             int port = all.getServicePort("cache_1", 6379);
             try (Socket socket = new Socket(all.getServiceHost("cache_1", 6379), port)) {
                 socket.getOutputStream().write("PING\r\n".getBytes(StandardCharsets.US_ASCII));
