@@ -41,7 +41,19 @@ record Job(String name, String summary, JobImage image) {
                     new Job(
                             "redis",
                             "Redis starts on a volume, and answers 1,000 commands",
-                            JobImage.SERVERS));
+                            JobImage.SERVERS),
+                    new Job("programs", "a script starts 300 small programs", JobImage.SERVERS),
+                    new Job("clients", "a script starts 100 clients of Redis", JobImage.SERVERS),
+                    new Job(
+                            "suite-postgres",
+                            "a test suite on the host uses PostgreSQL",
+                            JobImage.SERVERS),
+                    new Job(
+                            "suite-postgres-ready",
+                            "the same from a ready snapshot",
+                            JobImage.SERVERS),
+                    new Job("suite-mariadb", "the same with MariaDB", JobImage.SERVERS),
+                    new Job("suite-redis", "the same with Redis", JobImage.SERVERS));
 
     Job(String name, String summary) {
         this(name, summary, JobImage.TOOLS);
@@ -49,7 +61,7 @@ record Job(String name, String summary, JobImage image) {
 
     /** Whether it counts in the mean. */
     boolean isTypical() {
-        return !name.endsWith(ON_ROOT) && !name.endsWith("-disk");
+        return !name.endsWith(ON_ROOT) && !name.endsWith("-disk") && !name.endsWith("-ready");
     }
 
     /** Returns the name of its shell function with a prefix. */

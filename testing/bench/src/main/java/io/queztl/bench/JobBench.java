@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.EnumMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -126,6 +127,7 @@ final class JobBench {
                     counts ? "" : " (not counted)");
             if (counts) {
                 report.add(job, engine.name(), run.seconds, run.output);
+                report.addPhases(job, engine.name(), phases(work));
             }
         } catch (IOException e) {
             report.fail(job, engine.name(), String.valueOf(e.getMessage()));
@@ -176,6 +178,7 @@ final class JobBench {
                     load,
                     run.seconds);
             report.addCold(job, engine.name(), start + run.seconds, load, run.output);
+            report.addColdPhases(job, engine.name(), phases(work));
         } catch (IOException e) {
             report.fail(job, engine.name(), "on a new installation: " + e.getMessage());
         }
@@ -190,6 +193,17 @@ final class JobBench {
                 "! declare -F %1$s || %1$s".formatted(job.function("prepare")),
                 job.image(),
                 work);
+    }
+
+    /** Returns the seconds of a job's parts, which the script's {@code phase} has written. */
+    private static Map<String, Double> phases(Path work) throws IOException {
+        Map<String, Double> phases = new LinkedHashMap<>();
+        Path file = work.resolve("phases");
+        for (String line : Files.exists(file) ? Files.readAllLines(file) : List.<String>of()) {
+            String[] words = line.split(" ", 2);
+            phases.put(words[0], Long.parseLong(words[1]) / 1e6);
+        }
+        return phases;
     }
 
     private record Call(double seconds, String output) {}

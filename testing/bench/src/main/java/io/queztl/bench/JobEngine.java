@@ -75,9 +75,10 @@ final class JobEngine implements AutoCloseable {
             throws IOException {
         Path socket = folder.resolve("socket");
         List<String> line = new ArrayList<>();
-        if (Files.getAttribute(folder, "unix:uid").equals(0)) {
+        if (isRoot(folder)) {
             // Root's bridge, firewall rules and mounts would otherwise be the host's.
             line.addAll(List.of("unshare", "--net", "--mount"));
+            line.addAll(List.of("sh", "-ec", "ip link set lo up; exec \"$@\"", "sh"));
         }
         line.addAll(List.of("podman", "--cgroup-manager=cgroupfs"));
         line.add("--network-config-dir=" + folder.resolve("networks"));
@@ -141,6 +142,7 @@ final class JobEngine implements AutoCloseable {
         shell.environment().keySet().removeIf(variable -> variable.startsWith("DOCKER_"));
         shell.environment().putAll(variables);
         shell.environment().put("NETWORK", name.equals("gvisor") ? "none" : "");
+        shell.environment().put("IN_NETWORK", inNetwork());
         shell.environment().put("DOCKER_HOST", "unix://" + socket);
         shell.environment().put("DOCKER_CONFIG", folder.resolve("client").toString());
         Process process = shell.start();
@@ -154,6 +156,16 @@ final class JobEngine implements AutoCloseable {
                     "status %d: %s".formatted(process.exitValue(), Files.readString(err).strip()));
         }
         return Files.readString(out);
+    }
+
+    /** Returns the words before a command that is to reach published ports. */
+    private String inNetwork() throws IOException {
+        // Queztl's clients get them too, so that all start the same programs.
+        return isRoot(folder) ? "nsenter --net --target " + server.pid() : "";
+    }
+
+    private static boolean isRoot(Path ownFolder) throws IOException {
+        return Files.getAttribute(ownFolder, "unix:uid").equals(0);
     }
 
     /** Removes all containers with their volumes. */

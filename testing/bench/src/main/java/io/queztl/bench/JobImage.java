@@ -10,15 +10,16 @@ import java.util.Locale;
 enum JobImage {
     /** Compilers, runtimes and PostgreSQL. */
     TOOLS,
-    /** etcd, MariaDB, RabbitMQ and Redis, with their clients. */
+    /** etcd, MariaDB, PostgreSQL, RabbitMQ and Redis, with their clients. */
     SERVERS;
 
     private static final DebianTree SERVER_PACKAGES =
             new DebianTree(
-                    "debian-servers-1",
+                    "debian-servers-2",
                     List.of(
                             ("amqp-tools bash coreutils dash etcd-client etcd-server findutils grep hostname"
-                                            + " libc-bin mariadb-server rabbitmq-server redis-server sed")
+                                            + " libc-bin mariadb-server postgresql-15 rabbitmq-server redis-server sed"
+                                            + " util-linux")
                                     .split(" ")),
                     DebianTree.Origin.DEBIAN_12);
 
@@ -26,7 +27,10 @@ enum JobImage {
             """
             cd "$0"
             echo root:x:0:0::/tmp:/bin/sh >etc/passwd
+            echo postgres:x:999:999::/tmp:/bin/sh >>etc/passwd
             echo root:x:0: >etc/group
+            echo postgres:x:999: >>etc/group
+            rm -f usr/lib/*/libLLVM* usr/lib/*/libz3* usr/lib/postgresql/*/lib/llvmjit.so
             rm -rf usr/share/doc usr/share/locale usr/share/man
             """;
 

@@ -8,13 +8,14 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.DoubleStream;
 import org.jspecify.annotations.Nullable;
 
 /** The times of whole jobs. Its ratios are Queztl's time divided by a peer's. */
 final class JobReport {
-    private static final String QUEZTL = "queztl";
-    private static final String PODMAN = "podman";
+    static final String QUEZTL = "queztl";
+    static final String PODMAN = "podman";
 
     private final Set<Job> jobs = new LinkedHashSet<>();
     private final Set<String> engines = new LinkedHashSet<>();
@@ -24,7 +25,20 @@ final class JobReport {
     private final Map<Cell, String> outputs = new HashMap<>();
     private final Map<Cell, String> failures = new HashMap<>();
 
+    private final PhaseReport phases = new PhaseReport("warm");
+    private final PhaseReport coldPhases = new PhaseReport("cold");
+
     private record Cell(String job, String engine) {}
+
+    /** Records the seconds of a run's parts. */
+    void addPhases(Job job, String engine, Map<String, Double> times) {
+        phases.add(job, engine, times);
+    }
+
+    /** As {@link #addPhases}, on a new installation. */
+    void addColdPhases(Job job, String engine, Map<String, Double> times) {
+        coldPhases.add(job, engine, times);
+    }
 
     /** Records a run that has succeeded. */
     void add(Job job, String engine, double time, String output) {
@@ -103,12 +117,12 @@ final class JobReport {
     /** Returns the table of medians, the means, and the peers' failures. */
     String text() {
         List<String> peers = engines.stream().filter(name -> !name.equals(QUEZTL)).toList();
-        StringBuilder text = new StringBuilder("%-16s%10s".formatted("job, seconds", QUEZTL));
+        StringBuilder text = new StringBuilder("%-22s%10s".formatted("job, seconds", QUEZTL));
         peers.forEach(peer -> text.append("%10s%10s".formatted(peer, "ratio")));
         text.append("%14s\n".formatted("/ root disk"));
         for (Job job : jobs) {
             double own = median(job.name(), QUEZTL);
-            StringBuilder line = new StringBuilder("%-16s".formatted(job.name()));
+            StringBuilder line = new StringBuilder("%-22s".formatted(job.name()));
             line.append(number(own, 10));
             for (String peer : peers) {
                 double other = median(job.name(), peer);
@@ -121,13 +135,18 @@ final class JobReport {
             text.append(Ratio.summary("/ " + peer, ratios(peer)));
             failures(peer).forEach(line -> text.append(line).append('\n'));
         }
-        return text + (coldSeconds.isEmpty() ? "" : coldText());
+        Predicate<Job> counts =
+                job -> failure(job.name(), QUEZTL) == null && failure(job.name(), PODMAN) == null;
+        return text
+                + phases.text(counts)
+                + (coldSeconds.isEmpty() ? "" : coldText())
+                + coldPhases.text(counts);
     }
 
     private String coldText() {
         StringBuilder text =
                 new StringBuilder(
-                        "\n%-16s%10s%10s%10s%10s%10s%10s\n"
+                        "\n%-22s%10s%10s%10s%10s%10s%10s\n"
                                 .formatted(
                                         "cold, seconds",
                                         QUEZTL,
@@ -150,7 +169,7 @@ final class JobReport {
             double slowdown = own / median(job, QUEZTL);
             toPodman.put(job, ratio);
             toWarm.put(job, slowdown);
-            text.append("%-16s".formatted(job));
+            text.append("%-22s".formatted(job));
             DoubleStream.of(own, load, other, otherLoad, ratio, slowdown)
                     .forEach(value -> text.append(number(value, 10)));
             text.append('\n');
@@ -169,7 +188,8 @@ final class JobReport {
                 : job.name().replaceFirst("-(volume|disk)", "") + Job.ON_ROOT;
     }
 
-    private static String number(double value, int width) {
+    /** Returns a cell of a table; an empty one for not a number. */
+    static String number(double value, int width) {
         return Double.isNaN(value)
                 ? " ".repeat(width)
                 : String.format(Locale.ROOT, "%" + width + ".2f", value);

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Map;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
@@ -58,6 +60,24 @@ class JobReportTest {
         assertThat(report.text())
                 .contains("mean 2.00 over 1 items", "make under gvisor: its output differs between")
                 .doesNotContain("/ gvisor");
+    }
+
+    @Test
+    void phases_haveOneMeanOfTheStarts_andOneOfTheClients() {
+        for (String job : List.of("suite", "suite-ready", "wrong")) {
+            add(job, "queztl", job, 1);
+            add(job, "podman", job.replace("wrong", "right"), 1);
+            double start = job.equals("suite") ? 3 : 0.5;
+            report.addPhases(
+                    new Job(job, ""), "queztl", Map.of("start", start, "a", 2.0, "b", 8.0));
+            report.addPhases(new Job(job, ""), "podman", Map.of("start", 1.0, "a", 1.0, "b", 1.0));
+        }
+
+        assertThat(report.text())
+                .containsPattern("suite-ready start +0.50 +1.00 +0.50\n")
+                .containsPattern("first answer / podman geometric mean 3.00 over 1 items")
+                .containsPattern("clients / podman geometric mean 4.00 over 2 items")
+                .doesNotContain("wrong start");
     }
 
     @Test
