@@ -29,6 +29,8 @@ struct thread {
     void *volatile context;
     /* Where the C library keeps the thread's ID; null if that is unknown. */
     int *id_address;
+    /* What the kernel clears when the thread ends. Before glibc 2.43, that is the ID. */
+    int *cleared;
     long storage;
     char name[16];
 };
@@ -45,12 +47,16 @@ static struct {
 } files[MAX_FILES];
 static int file_count, shared_file;
 
+/* For debuggers, glibc exports the size, count and offset of the ID in a thread's record, from 2.34 on. */
+extern const uint32_t _thread_db_pthread_tid[3] __attribute__((weak, visibility("default")));
+
 static void describe_self(struct thread *thread)
 {
-    thread->id_address = 0;
-    SYS(prctl, PR_GET_TID_ADDRESS, &thread->id_address);
-    if (thread->id_address && *thread->id_address != SYS(gettid, 0)) thread->id_address = 0;
+    thread->cleared = 0;
+    SYS(prctl, PR_GET_TID_ADDRESS, &thread->cleared);
     SYS(arch_prctl, ARCH_GET_FS, &thread->storage);
+    int *id = _thread_db_pthread_tid ? (int *)(thread->storage + _thread_db_pthread_tid[2]) : thread->cleared;
+    thread->id_address = thread->cleared && *id == SYS(gettid, 0) ? id : 0;
     SYS(prctl, PR_GET_NAME, thread->name);
 }
 
@@ -162,7 +168,7 @@ static long copy_file(int number, int folder)
 static long start_thread(const struct thread *thread)
 {
     long result;
-    register int *cleared __asm__("r10") = thread->id_address;
+    register int *cleared __asm__("r10") = thread->cleared;
     register long storage __asm__("r8") = thread->storage;
     __asm__ volatile("syscall; test %%rax, %%rax; jnz 1f; mov %[sigreturn], %%eax; syscall; 1:"
                      : "=a"(result)
@@ -176,6 +182,7 @@ static long start_thread(const struct thread *thread)
 static void resume_in_child(const struct thread *self)
 {
     stopping = handlers = 0;
+    SYS(set_tid_address, self->cleared);
     for (int i = 0; i < file_count; i++) {
         SYS(dup3, files[i].copy, files[i].number, files[i].flags);
         SYS(close, files[i].copy);
@@ -214,7 +221,7 @@ EXPORT int queztl_fork(int shared)
     long result = stop_threads();
     if (!result) result = for_each("/proc/self/fd", copy_file);
     if (!result) {
-        result = SYS(clone, CLONE_PARENT | CLONE_CHILD_SETTID | CLONE_CHILD_CLEARTID | SIGCHLD, 0, 0, self.id_address);
+        result = SYS(clone, CLONE_PARENT | CLONE_CHILD_SETTID | SIGCHLD, 0, 0, self.id_address);
     }
     if (result) {
         resume_in_parent();

@@ -24,6 +24,7 @@ import io.queztl.guests.stock.StockGuest;
 import io.queztl.linux.Broker;
 import io.queztl.linux.LinuxException;
 import io.queztl.linux.SandboxProbe;
+import io.queztl.node.Launcher;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -67,6 +68,7 @@ final class GuestChecks {
                         start("run debian", checks::debian),
                         start("Landlock", GuestChecks::landlock),
                         start("confinement", checks::confinement),
+                        start("standby runner", checks::standbyRunner),
                         start("GPU compiler", checks::compiler));
         long deadline = System.nanoTime() + limit.toNanos();
         List<Finding> findings = new ArrayList<>();
@@ -79,6 +81,11 @@ final class GuestChecks {
             }
         }
         return findings;
+    }
+
+    private String standbyRunner() throws IOException {
+        Launcher.tryFork(home);
+        return "the daemon forks each container's runner from a warm JVM";
     }
 
     private static Check start(String topic, Callable<String> check) {

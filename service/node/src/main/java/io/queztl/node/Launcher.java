@@ -78,6 +78,15 @@ public final class Launcher {
         this.standby = standby;
     }
 
+    /**
+     * Has a new standby runner fork once.
+     *
+     * @throws IOException if this host does not allow that
+     */
+    public static void tryFork(Home home) throws IOException {
+        StandbyRunner.tryFork(home);
+    }
+
     /** Returns a launcher whose VMs end when the process {@code pid} does. */
     public Launcher withParent(long pid) {
         return new Launcher(home, pid, standby);

@@ -35,13 +35,15 @@ public record ForkedRunner(long pid, SocketChannel channel, CompletableFuture<In
 
     private static final Duration POLL = Duration.ofMillis(100);
 
-    /** No VM has this name, and no confined runner may connect to it. */
-    private static final String SOCKET = ".standby";
-
-    /** Has a standby runner fork. One thread at a time may call this. */
-    static ForkedRunner of(Home home, Process standby) throws IOException {
+    /**
+     * Has a standby runner fork.
+     *
+     * @param socket a name in the runtime folder that nothing else uses meanwhile. It begins with a
+     *     dot, so that no VM has it, and no confined runner may connect to it
+     */
+    static ForkedRunner of(Home home, Process standby, String socket) throws IOException {
         long end = System.nanoTime() + LIMIT.toNanos();
-        Path path = RuntimeFolder.of(home).path().toAbsolutePath().resolve(SOCKET);
+        Path path = RuntimeFolder.of(home).path().toAbsolutePath().resolve(socket);
         Files.deleteIfExists(path);
         try (ServerSocketChannel listener = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
             listener.bind(UnixDomainSocketAddress.of(path));

@@ -86,7 +86,7 @@ public final class StandbyRunner implements AutoCloseable {
         }
     }
 
-    private void start() throws IOException {
+    private synchronized Process start() throws IOException {
         program = FileIdentity.ofProgram();
         Process started =
                 QueztlProgram.standbyRunner(home, purpose)
@@ -108,6 +108,7 @@ public final class StandbyRunner implements AutoCloseable {
             unsent.add(example);
         }
         Thread.startVirtualThread(() -> expire(started));
+        return started;
     }
 
     /**
@@ -165,7 +166,7 @@ public final class StandbyRunner implements AutoCloseable {
         }
         Process standby = process;
         try {
-            ForkedRunner runner = ForkedRunner.of(home, standby);
+            ForkedRunner runner = ForkedRunner.of(home, standby, ".standby");
             if (runner.pid() == standby.pid()) {
                 Log.debugf(StandbyRunner.class, "the standby runner cannot fork, and runs the VM");
                 release();
@@ -181,6 +182,25 @@ public final class StandbyRunner implements AutoCloseable {
                     "this start is slower; if that repeats, set QUEZTL_STANDBY=off");
             end();
             return null;
+        }
+    }
+
+    /**
+     * Starts a runner, has it fork, and ends both.
+     *
+     * @throws IOException if this host does not allow that
+     */
+    public static void tryFork(Home home) throws IOException {
+        try (StandbyRunner trial = new StandbyRunner(home, QueztlProgram.Standby.START)) {
+            trial.expires = System.nanoTime() + LIFE.toNanos();
+            Process standby = trial.start();
+            ForkedRunner fork = ForkedRunner.of(home, standby, ".fork" + standby.pid());
+            ProcessHandle.of(fork.pid()).ifPresent(ProcessHandle::destroyForcibly);
+            fork.channel().close();
+            if (fork.pid() == standby.pid()) {
+                throw new IOException(
+                        "it cannot fork, so containers start more slowly; forks need x86-64, glibc and a kernel with CONFIG_CHECKPOINT_RESTORE");
+            }
         }
     }
 
