@@ -109,6 +109,17 @@ public final class LimitedNetwork extends DelegatingNetwork {
     }
 
     @Override
+    public boolean sendNow(ByteBuffer packet) {
+        long start = System.nanoTime();
+        int length = packet.remaining() - HEADER_BYTES;
+        if (out.limits() || !permitted.getAsBoolean() || !inner.sendNow(packet)) {
+            return false;
+        }
+        sent.add(start, length);
+        return true;
+    }
+
+    @Override
     public void close() {
         closed = true;
         super.close();

@@ -68,6 +68,16 @@ public interface NetworkBackend extends AutoCloseable {
     }
 
     /**
+     * Takes a packet on the vCPU that has sent it, if that is quick and waits for no lock. It
+     * delivers nothing, and no {@link #flush} follows.
+     *
+     * @return false, with the buffer unchanged, if the packet is to come by {@link #send}
+     */
+    default boolean sendNow(ByteBuffer packet) {
+        return false;
+    }
+
+    /**
      * The guest has finished sending for now, so batched packets are sent. Unlike {@link #send},
      * this may deliver packets to the guest.
      */

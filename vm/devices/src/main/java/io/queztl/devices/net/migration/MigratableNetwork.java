@@ -109,6 +109,11 @@ public final class MigratableNetwork extends DelegatingNetwork
         }
     }
 
+    @Override
+    public boolean sendNow(ByteBuffer packet) {
+        return tethers.isEmpty() && network.sendNow(packet);
+    }
+
     private @Nullable Tether tetherOf(ByteBuffer packet) {
         if (reader == null) {
             reader = new FlowReader();

@@ -92,6 +92,15 @@ final class GuestPacket {
         return etherType == IPV4 ? ipv4() : ipv6();
     }
 
+    /** Takes the IP header apart; false unless it is of TCP to one station, in one piece. */
+    boolean isWholeTcp() {
+        return (etherType == IPV4 || etherType == IPV6)
+                && !toGroup
+                && ip()
+                && !fragment
+                && protocol == TCP;
+    }
+
     private boolean ipv4() {
         int n = data.limit() - network;
         if (n < IPV4_HEADER || data.get(network) >>> 4 != 4) {

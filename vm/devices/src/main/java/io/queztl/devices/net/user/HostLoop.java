@@ -23,6 +23,9 @@ public final class HostLoop {
     private static final long NANOS_PER_MILLI = 1_000_000;
     private static final long JOIN_MILLIS = 2_000;
 
+    /** The longest sleep after a socket was ready; see {@link #wakeSoon}. */
+    private static final long NAP_MILLIS = 2;
+
     /** What a socket belongs to; the attachment of its key. */
     public interface Handler {
         /** The socket is ready for some of what it waits for. With the lock held. */
@@ -50,6 +53,8 @@ public final class HostLoop {
     private volatile boolean closed;
     private long deadline = NEVER; // guarded by lock
     private Work work; // guarded by lock
+    private boolean served; // guarded by lock
+    private boolean naps; // guarded by lock
     private long faults;
 
     /** Creates the loop, whose thread has yet to {@link #start}. */
@@ -139,6 +144,16 @@ public final class HostLoop {
         }
     }
 
+    /**
+     * Has {@link Work} run within two milliseconds; with the lock held. That wakes no thread while
+     * requests and answers take turns, since the thread sleeps no longer after a socket was ready.
+     */
+    void wakeSoon() {
+        if (!naps) {
+            wake();
+        }
+    }
+
     private void loop() {
         try (selector) {
             while (!closed) {
@@ -193,6 +208,7 @@ public final class HostLoop {
             lock.lock();
             try {
                 if (key.isValid() && key.attachment() instanceof Handler handler) {
+                    served = true;
                     handler.ready(key);
                 }
             } catch (RuntimeException e) {
@@ -208,12 +224,15 @@ public final class HostLoop {
     private long work() {
         lock.lock();
         try {
+            naps = served && !closed;
+            served = false;
             work.run(now());
             if (deadline == NEVER) {
-                return 0;
+                return naps ? NAP_MILLIS : 0;
             }
             long nanos = deadline - now();
-            return nanos <= 0 ? -1 : nanos / NANOS_PER_MILLI + 1;
+            long millis = nanos <= 0 ? -1 : nanos / NANOS_PER_MILLI + 1;
+            return naps ? Math.min(millis, NAP_MILLIS) : millis;
         } catch (RuntimeException e) {
             fault(e);
             return 1;

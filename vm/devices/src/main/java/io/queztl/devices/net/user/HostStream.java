@@ -122,6 +122,11 @@ final class HostStream {
         return finished;
     }
 
+    /** Whether the stream is open, and the guest has acknowledged all of it so far. */
+    boolean isQuiet() {
+        return buffer.size() == 0 && !exhausted();
+    }
+
     /** When {@link #timeout} is due. */
     long timer() {
         return timer;

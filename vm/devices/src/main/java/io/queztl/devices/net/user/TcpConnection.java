@@ -231,6 +231,23 @@ final class TcpConnection implements HostLoop.Handler, HostStream.Segments {
         }
     }
 
+    /**
+     * As {@link #segment}. Returns true if nothing is due afterwards but the acknowledgement of
+     * this one small segment, which can then go with the host's next request.
+     */
+    boolean segmentCanWait(GuestPacket p, int headerBytes, long now) {
+        int bytes = p.bytes - headerBytes;
+        boolean first = !ackDue || bytes == 0;
+        int end = toHost.next() + bytes;
+        segment(p, headerBytes, now);
+        return first
+                && bytes < toGuest.mss()
+                && toHost.next() == end
+                && !toHost.updateDue()
+                && !readable
+                && toGuest.isQuiet();
+    }
+
     /** RFC 9293 section 3.10.7.3. */
     private void answer(GuestPacket p, int headerBytes, int flags, long now) {
         int ack = p.data.getInt(p.at + 8);

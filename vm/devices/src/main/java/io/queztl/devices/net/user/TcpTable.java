@@ -121,16 +121,44 @@ final class TcpTable {
         return lookup.mac(guest);
     }
 
+    /** Returns the length of a packet's TCP header; 0 if the packet is invalid. */
+    private static int headerBytes(GuestPacket p) {
+        int bytes = p.bytes < FrameWriter.TCP_HEADER ? 0 : (p.u16(12) >>> 12) * 4;
+        return bytes >= FrameWriter.TCP_HEADER && bytes <= p.bytes && p.checksumValid() ? bytes : 0;
+    }
+
+    private static Flow flow(GuestPacket p) {
+        return new Flow(p.source, p.u16(0), p.destination, p.u16(2));
+    }
+
+    /**
+     * Takes a segment that needs no more than a write to the host's socket, and leaves what follows
+     * from it to the loop's thread. Returns false for any other.
+     */
+    boolean receiveNow(GuestPacket p, long now) {
+        int headerBytes = headerBytes(p);
+        if (headerBytes == 0 || (p.u16(12) & 0x3f & ~TcpHeader.PSH) != TcpHeader.ACK) {
+            return false;
+        }
+        TcpConnection c = connections.get(flow(p));
+        if (c == null || c.state() != TcpConnection.State.OPEN) {
+            return false;
+        }
+        if (c.segmentCanWait(p, headerBytes, now)) {
+            loop.wakeSoon();
+        } else {
+            loop.wake();
+        }
+        return true;
+    }
+
     /** A packet of TCP from the guest. */
     void receive(GuestPacket p, long now) {
-        if (p.bytes < FrameWriter.TCP_HEADER) {
+        int headerBytes = headerBytes(p);
+        if (headerBytes == 0) {
             return;
         }
-        int headerBytes = (p.u16(12) >>> 12) * 4;
-        if (headerBytes < FrameWriter.TCP_HEADER || headerBytes > p.bytes || !p.checksumValid()) {
-            return;
-        }
-        Flow flow = new Flow(p.source, p.u16(0), p.destination, p.u16(2));
+        Flow flow = flow(p);
         int flags = p.u16(12) & 0x3f;
         int kind = flags & (TcpHeader.SYN | TcpHeader.ACK | TcpHeader.RST | TcpHeader.FIN);
         TcpConnection c = connections.get(flow);
@@ -318,8 +346,7 @@ final class TcpTable {
             resetHeader.flags = TcpHeader.RST | TcpHeader.ACK;
         }
         resetHeader.window = 0;
-        Flow flow = new Flow(p.source, p.u16(0), p.destination, p.u16(2));
-        writer.sendTcp(p.sourceMac, flow, resetHeader, 0, null, 0, 0, 1);
+        writer.sendTcp(p.sourceMac, flow(p), resetHeader, 0, null, 0, 0, 1);
     }
 
     /** A half-open connection is no longer one. */

@@ -41,6 +41,7 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
     private final Destinations destinations;
     private final AccessPolicy policy;
     private final HostLoop loop;
+    private final HostNames names;
     private final ExecutorService executor;
     private final FrameWriter writer;
     private final Neighbours neighbours;
@@ -113,7 +114,7 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
                 Executors.newThreadPerTaskExecutor(
                         Thread.ofVirtual().name("queztl-net-", 0).factory());
         writer = new FrameWriter(NetworkAddresses.GATEWAY_MAC, options.mtu());
-        HostNames names = new HostNames(resolvConf, hosts, options.resolvers());
+        names = new HostNames(resolvConf, hosts, options.resolvers());
         destinations = new Destinations(options.destinations(), names::searchDomains);
         policy = new AccessPolicy(options, addresses, everywhere, destinations);
         neighbours =
@@ -238,6 +239,37 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
         } finally {
             writer.cork(false);
             loop.lock.unlock();
+        }
+    }
+
+    /** Takes data and acknowledgements of open TCP connections. */
+    @Override
+    public boolean sendNow(ByteBuffer data) {
+        if (closed || !loop.lock.tryLock()) {
+            return false;
+        }
+        try {
+            writer.cork(true);
+            boolean taken =
+                    !hasInbound()
+                            && packet.frame(data, NetworkAddresses.GATEWAY_MAC)
+                            && packet.isWholeTcp()
+                            && addresses.mayBeGuest(packet.source)
+                            && tcp.receiveNow(packet, loop.now());
+            received += taken ? 1 : 0;
+            return taken;
+        } catch (RuntimeException e) {
+            loop.fault(e);
+            return true;
+        } finally {
+            writer.cork(false);
+            loop.lock.unlock();
+        }
+    }
+
+    private boolean hasInbound() {
+        synchronized (inbound) {
+            return !inbound.isEmpty();
         }
     }
 
@@ -483,6 +515,16 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
         loop.lock.lock();
         try {
             return addresses.guest();
+        } finally {
+            loop.lock.unlock();
+        }
+    }
+
+    /** The host's search domains, which the guest gets by DHCP. */
+    public List<String> searchDomains() {
+        loop.lock.lock();
+        try {
+            return names.searchDomains();
         } finally {
             loop.lock.unlock();
         }

@@ -21,7 +21,8 @@ import java.util.List;
  * once in either direction, so the backend never sees memory that a guest can change.
  *
  * <p>Threads: worker 0 serves the control queue and notifies the backend of new receive buffers;
- * one more worker per queue pair transmits. The backend's own threads deliver.
+ * one more worker per queue pair transmits what the vCPU leaves to it. The backend's own threads
+ * deliver.
  *
  * <p>Lock order: a lane's monitor, then the lock of its queue.
  */
@@ -43,6 +44,9 @@ public final class VirtioNet extends VirtioDevice implements Snapshottable<Virti
 
     /** Packets after which the driver gets its buffers back, and the backend flushes. */
     private static final int BATCH = 64;
+
+    /** More than this is a stream, which a worker sends while the vCPU makes the next packets. */
+    private static final int NOW_BYTES = 4 << 10;
 
     private static final int MIN_FRAME = 60;
     private static final short RARP = (short) 0x8035;
@@ -173,6 +177,22 @@ public final class VirtioNet extends VirtioDevice implements Snapshottable<Virti
     }
 
     @Override
+    protected boolean quick(int queue) {
+        return ready && (queue & 1) == 1;
+    }
+
+    /** Under KVM an exit to this process costs more than the worker's wake-up. */
+    @Override
+    protected boolean hasOneWorker(int queue) {
+        return true;
+    }
+
+    @Override
+    protected boolean processNow(int queue, Virtqueue ring) {
+        return senders[queue / 2].sendNow(queue, ring);
+    }
+
+    @Override
     protected void processed(int queue) {
         if (!ready || queue == controlQueue()) {
             return;
@@ -241,16 +261,46 @@ public final class VirtioNet extends VirtioDevice implements Snapshottable<Virti
             }
         }
 
+        /** Sends on a vCPU what the backend takes there; false if more is left. */
+        boolean sendNow(int queue, Virtqueue ring) {
+            long left = NOW_BYTES;
+            boolean all = true;
+            do {
+                while (all && ring.pop(chain)) {
+                    long length = chain.readable();
+                    all = length <= left && read() && backend.sendNow(packet);
+                    if (all) {
+                        ring.push(chain, 0);
+                        left -= length;
+                    } else {
+                        ring.unpop(chain);
+                    }
+                }
+            } while (all && ring.enableNotifications());
+            if (left < NOW_BYTES) {
+                completeAtOnce(queue, ring);
+            }
+            return all;
+        }
+
         private void send() {
+            if (read()) {
+                backend.send(pair, packet);
+            } else {
+                guestError("a packet of %d bytes".formatted(chain.readable()));
+            }
+        }
+
+        /** Copies the chain's packet; false if no packet has its length. */
+        private boolean read() {
             long length = chain.readable();
             if (length < NetworkBackend.HEADER_BYTES + ETHERNET_HEADER
                     || length > NetworkBackend.MAX_PACKET_BYTES) {
-                guestError("a packet of %d bytes".formatted(length));
-                return;
+                return false;
             }
             chain.read(bytes, 0, length);
             packet.clear().limit((int) length);
-            backend.send(pair, packet);
+            return true;
         }
     }
 

@@ -116,6 +116,10 @@ final class TestGuest implements NetworkBackend.Receiver, AutoCloseable {
         return percent > 0 && random.nextInt(100) < percent;
     }
 
+    private synchronized boolean takesQuickWay() {
+        return random.nextBoolean();
+    }
+
     // ---- sending
 
     /** Sends a frame, or not, or twice, or after the next one. */
@@ -125,6 +129,10 @@ final class TestGuest implements NetworkBackend.Receiver, AutoCloseable {
         }
         if (chance()) {
             late.add(frame);
+            return;
+        }
+        // As the device does, it first offers a frame on the vCPU.
+        if (late.isEmpty() && takesQuickWay() && backend.sendNow(frame.duplicate())) {
             return;
         }
         backend.send(frame.duplicate());
