@@ -15,7 +15,7 @@ import java.util.regex.Pattern;
 /** The most that a container or build step gets if it names no limit. */
 public record DefaultSize(long memoryBytes, int cpus, long diskBytes) {
     /** The variable of the engine's environment that changes it. */
-    static final String VARIABLE = "QUEZTL_CONTAINER_SIZE";
+    public static final String VARIABLE = "QUEZTL_CONTAINER_SIZE";
 
     private static final Pattern ITEM =
             Pattern.compile("(memory|disk)=(.+)|cpus=([1-9][0-9]{0,3})");

@@ -2,6 +2,7 @@ package io.queztl.docker.container;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.json.JsonObject;
+import io.queztl.docker.image.StoredImages;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -11,14 +12,34 @@ import org.jspecify.annotations.Nullable;
  * @param port that must be listening; 0 if the label names none
  * @param path that the port must serve by HTTP; empty if the label names none
  * @param text that the log must contain; empty if the label names none
- * @param onlyServers whether containers without exposed ports and health check are left out
+ * @param automatic whether no start waits for a twin, and containers without exposed ports and
+ *     health check are left out
  */
-public record ReadyLabel(int port, String path, String text, boolean onlyServers) {
+public record ReadyLabel(int port, String path, String text, boolean automatic) {
     public static final String NAME = "io.queztl.ready";
+
+    /** With the value {@code true}, the first start pushes the snapshot to a registry. */
+    private static final String PUSH = NAME + ".push";
+
+    /**
+     * Whether the client asks for a push. An image cannot: a snapshot has the container's secrets.
+     */
+    public static boolean asksForPush(Container container) {
+        return "true".equals(container.labels().get(PUSH))
+                && !StoredImages.configOf(container.vm().folder())
+                        .strings("Labels")
+                        .containsKey(PUSH);
+    }
 
     /** Parses the label; null if it is absent or {@code false}. */
     public static @Nullable ReadyLabel of(Map<String, String> labels) {
         String value = labels.getOrDefault(NAME, "false");
+        String push = labels.getOrDefault(PUSH, "false");
+        if (!push.equals("false") && (!push.equals("true") || value.equals("false"))) {
+            throw CommandException.usage(
+                    "invalid label %s=%s; expected false, or true together with the label %s."
+                            .formatted(PUSH, push, NAME));
+        }
         String argument = value.substring(value.indexOf(':') + 1);
         String port = argument.split("/", 2)[0];
         if (value.equals("false")) {

@@ -2,8 +2,10 @@ package io.queztl.docker.saved;
 
 import io.queztl.base.files.FileIdentity;
 import io.queztl.base.files.Home;
+import io.queztl.linux.Log;
 import io.queztl.store.snapshot.ReadyStore;
 import io.queztl.store.snapshot.SavedContainer;
+import io.queztl.store.snapshot.SnapshotManifest;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -11,26 +13,34 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
-/** Finds ready snapshots, and has one {@link Twin} make each that is missing. Thread-safe. */
+/**
+ * Finds ready snapshots. One that is missing is fetched from a registry, or made by one {@link
+ * Twin}. Thread-safe.
+ */
 final class ReadySnapshots {
     /** For this long, a twin that has proved unsuitable is not tried again. */
     private static final Duration RETRY = Duration.ofHours(1);
 
     private static final int MAX_TWINS = 8;
-    private static final String PENDING = "its snapshot is still being made";
+    private static final Duration FETCH_LIMIT = Duration.ofMinutes(10);
 
     private final ReadyStore store;
     private final Semaphore twins = new Semaphore(MAX_TWINS);
+    private final Map<String, ReadyAttempt> attempts = new ConcurrentHashMap<>();
 
-    /** By key. Each completes when starts stop waiting, with the reason if there is no snapshot. */
-    private final Map<String, CompletableFuture<String>> attempts = new ConcurrentHashMap<>();
+    /** The keys whose snapshots have failed here, so that they are not fetched again. */
+    private final Set<String> failed = ConcurrentHashMap.newKeySet();
 
     /** By key: the sizes and times that a snapshot's files had when they were verified. */
     private final Map<String, Set<String>> verified = new ConcurrentHashMap<>();
@@ -69,51 +79,105 @@ final class ReadySnapshots {
     }
 
     void discard(String key) {
+        failed.add(key);
         verified.remove(key);
         store.remove(key);
     }
 
-    /** Waits a limited time for a new snapshot. After that, its twin continues for later starts. */
-    Path await(TwinPlan plan, String key, Duration patience) throws UnsuitableException {
-        CompletableFuture<String> own = new CompletableFuture<>();
-        CompletableFuture<String> other = attempts.putIfAbsent(key, own);
-        if (other == null) {
-            Thread.ofVirtual().name("queztl-docker-twin").start(() -> make(plan, key, own));
+    /**
+     * Begins the work on a missing snapshot, unless that is under way.
+     *
+     * @param awaited whether the caller is going to wait for a twin
+     */
+    ReadyAttempt request(TwinPlan plan, ReadyKey.Digests key, boolean awaited) {
+        ReadyAttempt own = new ReadyAttempt(awaited);
+        if (attempts.putIfAbsent(key.own(), own) instanceof ReadyAttempt other) {
+            return other;
         }
-        String reason =
-                (other == null ? own : other)
-                        .completeOnTimeout(PENDING, patience.toSeconds(), TimeUnit.SECONDS)
-                        .join();
-        if (find(key) instanceof Path folder) {
-            return folder;
-        }
-        throw new UnsuitableException(reason);
+        Thread.ofVirtual().name("queztl-docker-twin").start(() -> make(plan, key, own));
+        return own;
     }
 
-    private void make(TwinPlan plan, String key, CompletableFuture<String> attempt) {
+    private void make(TwinPlan plan, ReadyKey.Digests digests, ReadyAttempt attempt) {
+        String key = digests.own();
         String reason = "its snapshot was deleted";
+        Duration kept = Duration.ZERO;
         boolean admitted = twins.tryAcquire();
         try {
             if (!admitted) {
                 reason = "%d other snapshots are being made".formatted(MAX_TWINS);
-            } else if (store.find(key) == null) {
-                store.add(
-                        key,
-                        folder -> Twin.save(plan, key, folder, () -> attempt.complete(PENDING)));
+            } else if (store.find(key) == null && !fetch(plan, digests, attempt)) {
+                store.add(key, folder -> Twin.save(plan, key, folder, attempt));
             }
         } catch (UnsuitableException e) {
             reason = String.valueOf(e.getMessage());
-            attempts.put(key, CompletableFuture.completedFuture(reason));
-            CompletableFuture.delayedExecutor(RETRY.toSeconds(), TimeUnit.SECONDS)
-                    .execute(() -> attempts.remove(key));
+            kept = RETRY;
         } catch (IOException | InterruptedException | RuntimeException e) {
             reason = "its snapshot could not be made: " + e.getMessage();
         } finally {
             if (admitted) {
                 twins.release();
             }
-            attempts.remove(key, attempt);
-            attempt.complete(reason);
+            if (kept.isZero()) {
+                attempts.remove(key);
+            } else {
+                CompletableFuture.delayedExecutor(kept.toSeconds(), TimeUnit.SECONDS)
+                        .execute(() -> attempts.remove(key));
+            }
+            attempt.end(reason);
+        }
+    }
+
+    /** Returns false if no registry has a usable snapshot. */
+    private boolean fetch(TwinPlan plan, ReadyKey.Digests key, ReadyAttempt attempt)
+            throws InterruptedException {
+        if (!(key.shared() instanceof String shared) || failed.contains(key.own())) {
+            return false;
+        }
+        FutureTask<Boolean> work =
+                new FutureTask<>(() -> {
+                    if (!(ReadyRegistry.toSearch(plan) instanceof ReadyRegistry registry)) {
+                        return false;
+                    }
+                    attempt.searching();
+                    return fetch(registry, plan, shared, key.own(), attempt);
+                });
+        Thread.ofVirtual().name("queztl-docker-ready").start(work);
+        try {
+            return work.get(FETCH_LIMIT.toSeconds(), TimeUnit.SECONDS);
+        } catch (ExecutionException | TimeoutException e) {
+            work.cancel(true);
+            failed.add(key.own());
+            Log.warn(
+                    ReadySnapshots.class,
+                    "cannot fetch the ready snapshot of container " + plan.container().vm().title(),
+                    Objects.requireNonNullElse(e.getCause(), e),
+                    "a twin makes one instead; push it again, or check the registry");
+            return false;
+        }
+    }
+
+    private boolean fetch(
+            ReadyRegistry registry, TwinPlan plan, String shared, String key, ReadyAttempt attempt)
+            throws IOException, InterruptedException {
+        if (!(registry.find(shared, ReadySize.of(plan.spec())) instanceof String manifest)) {
+            return false;
+        }
+        attempt.found();
+        store.<IOException>add(key, folder -> registry.fetch(manifest, plan, folder));
+        if (store.find(key) instanceof Path folder) {
+            verified.put(key, stamp(folder));
+        }
+        return true;
+    }
+
+    /** Pushes a snapshot that this node has made; one from the registry is there already. */
+    void push(ReadyRegistry registry, Path folder, String shared)
+            throws IOException, InterruptedException {
+        ReadySize size = ReadySize.of(SnapshotManifest.read(folder, registry.home()).spec());
+        if (!SavedContainer.isFetched(folder) || registry.find(shared, size) == null) {
+            store.<IOException>withTemporary(
+                    work -> registry.push(folder, shared, size, Files.createDirectory(work)));
         }
     }
 }

@@ -1,6 +1,8 @@
 package io.queztl.docker.saved;
 
 import io.queztl.api.spec.ContainerSetup;
+import io.queztl.api.spec.HealthCheck;
+import io.queztl.api.spec.HealthCheckSpec;
 import io.queztl.base.CommandException;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.ContainerRoutes;
@@ -34,6 +36,9 @@ public final class SavedStarts implements ContainerRoutes.Starter {
 
     /** Docker's library for Python gives a request a minute. */
     private static final Duration PYTHON_PATIENCE = Duration.ofSeconds(45);
+
+    /** The failures of a busy guest's health check count only after this long. */
+    private static final Duration LEAST_PATIENCE = Duration.ofMinutes(1);
 
     private final Containers containers;
     private final ReadySnapshots snapshots;
@@ -69,6 +74,9 @@ public final class SavedStarts implements ContainerRoutes.Starter {
 
     private void startReady(Container container, ReadyLabel label, Duration patience)
             throws DockerException, IOException, InterruptedException {
+        if (ReadyLabel.asksForPush(container)) {
+            push(container, label);
+        }
         Installed snapshot;
         try {
             snapshot = install(container, label, patience);
@@ -97,6 +105,54 @@ public final class SavedStarts implements ContainerRoutes.Starter {
         }
     }
 
+    /** Makes a container's snapshot if it is missing, and pushes it. */
+    private void push(Container container, ReadyLabel label)
+            throws DockerException, InterruptedException {
+        String target = "";
+        try {
+            TwinPlan plan = TwinPlan.of(containers, container, label);
+            ReadyKey.Digests key = ReadyKey.of(plan, container.vm());
+            if (!(key.shared() instanceof String shared)) {
+                throw new UnsuitableException(
+                        "it has a bind mount or an own kernel, which other hosts lack; use 'docker cp' in place of binds");
+            }
+            if (!(ReadyRegistry.of(plan) instanceof ReadyRegistry registry)) {
+                throw new UnsuitableException(ReadyRegistry.VARIABLE + " is off");
+            }
+            Path folder = snapshots.find(key.own());
+            if (folder == null) {
+                folder = require(key, snapshots.request(plan, key, true).awaitEnd());
+            }
+            target = " to " + registry.index();
+            snapshots.push(registry, folder, shared);
+        } catch (UnsuitableException | IOException | UncheckedIOException | CommandException e) {
+            throw new DockerException(
+                    e instanceof UnsuitableException
+                            ? DockerException.CONFLICT
+                            : DockerException.FAILED,
+                    "cannot push the ready snapshot of container '%s'%s: %s."
+                            .formatted(container.vm().title(), target, e.getMessage()));
+        }
+    }
+
+    private Path require(ReadyKey.Digests key, String reason) throws UnsuitableException {
+        if (snapshots.find(key.own()) instanceof Path folder) {
+            return folder;
+        }
+        throw new UnsuitableException(reason);
+    }
+
+    /** No start waits longer than its container would take to count as unhealthy. */
+    private static Duration shortened(Duration patience, TwinPlan plan) {
+        if (!(plan.health() instanceof HealthCheckSpec spec
+                && spec.check() instanceof HealthCheck check)) {
+            return patience;
+        }
+        double millis = check.startMillis() + (double) check.retries() * check.intervalMillis();
+        return Duration.ofMillis(
+                (long) Math.min(patience.toMillis(), Math.max(millis, LEAST_PATIENCE.toMillis())));
+    }
+
     private void startAsUsual(Container container, String reason)
             throws DockerException, IOException, InterruptedException {
         if (!RestoredState.of(container.vm().folder()).exists()) {
@@ -110,18 +166,25 @@ public final class SavedStarts implements ContainerRoutes.Starter {
         StoredVm vm = container.vm();
         List<ContainerSetup.Archive> copied = PendingFiles.list(vm);
         TwinPlan plan = TwinPlan.of(containers, container, label);
-        String key = ReadyKey.of(plan, vm);
+        ReadyKey.Digests digests = ReadyKey.of(plan, vm);
+        String key = digests.own();
         Path folder = snapshots.find(key);
         if (folder == null) {
-            folder = snapshots.await(plan, key, patience);
+            ReadyAttempt attempt = snapshots.request(plan, digests, !label.automatic());
+            folder =
+                    require(
+                            digests,
+                            label.automatic()
+                                    ? attempt.awaitDownload()
+                                    : attempt.await(shortened(patience, plan)));
             requireUnchanged(
-                    key.equals(ReadyKey.of(TwinPlan.of(containers, container, label), vm)));
+                    digests.equals(ReadyKey.of(TwinPlan.of(containers, container, label), vm)));
         }
         Identity.requireUnknown(container, folder);
         Restoration files;
         try {
             files = new Restoration(container, plan.volumes(), folder);
-        } catch (CommandException e) {
+        } catch (CommandException | IOException e) {
             snapshots.discard(key);
             throw e;
         }

@@ -15,6 +15,7 @@ import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -33,6 +34,8 @@ final class Twin {
     private static final Duration LIMIT = Duration.ofMinutes(10);
     private static final long SECOND = TimeUnit.SECONDS.toNanos(1);
 
+    private static final Limits LOW_PRIORITY = Limits.NONE.parse("shares=2");
+
     private final TwinPlan plan;
     private final TemporaryNode place;
     private final LocalNode node;
@@ -49,32 +52,31 @@ final class Twin {
      *
      * @param key of the plan; the snapshot is refused if its inputs change meanwhile
      * @param folder must not exist; its parent receives the twin's files
-     * @param stalled is run if the twin has been idle for a while without being ready
      */
-    static void save(TwinPlan plan, String key, Path folder, Runnable stalled)
+    static void save(TwinPlan plan, String key, Path folder, ReadyAttempt attempt)
             throws UnsuitableException, IOException, InterruptedException {
         try (TemporaryNode place =
                 new TemporaryNode(plan.container().home(), folder.resolveSibling("twin"))) {
-            new Twin(plan, place).run(key, folder, stalled);
+            new Twin(plan, place).run(key, folder, attempt);
         }
     }
 
-    private void run(String key, Path folder, Runnable stalled)
+    private void run(String key, Path folder, ReadyAttempt attempt)
             throws UnsuitableException, IOException, InterruptedException {
-        StoredVm vm = create();
+        StoredVm vm = create(attempt.isAwaited() ? Limits.NONE : LOW_PRIORITY);
+        requireKey(vm, key);
+        attempt.twinCreated();
         // This also ends every wait for a guest that does not answer.
         Thread limit = Thread.startVirtualThread(() -> place.stopAfter(vm, LIMIT));
         try (Readiness readiness = new Readiness(plan, node, vm)) {
             node.start(vm.id(), _ -> {});
-            readiness.await(stalled);
+            readiness.await(attempt::stalled);
             node.call(vm.id(), new Operation.Suspend());
             Map<String, String> traces = new TraceSearch(plan, node, vm).run(volumes);
             node.call(vm.id(), new Operation.Pause());
             Capture.save(node, vm, volumes, traces, folder);
             readiness.requireSelfContained();
-            if (!ReadyKey.of(plan, vm).equals(key)) {
-                throw new IOException("its files changed while it was starting");
-            }
+            requireKey(vm, key);
             // A guest that powers off leaves its translated code to the copies.
             node.call(vm.id(), new Operation.Resume());
             node.stop(vm.id(), StopOptions.KILL);
@@ -90,7 +92,13 @@ final class Twin {
         }
     }
 
-    private StoredVm create() throws IOException {
+    private void requireKey(StoredVm vm, String key) throws UnsuitableException, IOException {
+        if (!ReadyKey.of(plan, vm).own().equals(key)) {
+            throw new IOException("its files changed while it was starting");
+        }
+    }
+
+    private StoredVm create(Limits limits) throws IOException {
         List<DeviceConfig> devices = new ArrayList<>();
         for (DeviceConfig device : plan.spec().devices()) {
             if (device instanceof ShareConfig share && plan.isVolume(share)) {
@@ -114,7 +122,7 @@ final class Twin {
                         : HealthCheckSpec.DISABLED;
         StoredVm original = plan.container().vm();
         return node.create(
-                VmDefinition.of(plan.spec().with("t", plan.spec().guest(), devices))
+                VmDefinition.of(plan.spec().with("t", plan.spec().guest(), devices).with(limits))
                         .withHealth(health)
                         .withFolder(Path.of("/")),
                 VmStore.newId(),

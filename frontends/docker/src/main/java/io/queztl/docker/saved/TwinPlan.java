@@ -98,7 +98,7 @@ record TwinPlan(
         HealthCheckSpec health = definition.effectiveHealth();
         List<Integer> ports = label.port() == 0 ? exposed(container) : List.of(label.port());
         refuseIf(
-                label.onlyServers() && ports.isEmpty() && health == null,
+                label.automatic() && ports.isEmpty() && health == null,
                 "it has neither an exposed TCP port nor a health check");
         return new TwinPlan(
                 container,

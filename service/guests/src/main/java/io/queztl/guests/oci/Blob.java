@@ -15,7 +15,7 @@ import java.util.Map;
  */
 public record Blob(String digest, long size, Path file) {
     /** Identifies a file by its SHA-256. */
-    static Blob of(Path file) throws IOException {
+    public static Blob of(Path file) throws IOException {
         String digest = Digest.ofFile(file, Digest.start());
         return new Blob(digest, Files.size(file), file);
     }

@@ -64,6 +64,12 @@ public final class ImageMetadata {
         return files;
     }
 
+    /** Whether a VM's image was built or committed, and not pulled or loaded. */
+    public static boolean isBuilt(Path vmFolder) throws IOException {
+        return ImageFiles.load(vmFolder.resolve(ImageStore.OF_VM).resolve(ImageFiles.FACTS))
+                .containsKey("built");
+    }
+
     /** Returns the digest of the image's manifest, or null. */
     public static @Nullable String digest(Map<String, String> files) {
         return files.get(ImageStore.DIGEST);

@@ -305,6 +305,11 @@ public final class RootDisk {
         return config(image(folder));
     }
 
+    /** Gives the layered image of a VM's disk another name; fails if it has none. */
+    public static void linkLayers(Path folder, Path name) throws IOException {
+        ImageDisk.link(folder.resolve(LAYERED_BASE), name);
+    }
+
     /** Returns the backing file of the disk that {@link #ofVm} created, raw or layered. */
     public static Path backing(Path folder) {
         Path layered = folder.resolve(LAYERED_BASE);

@@ -1,6 +1,7 @@
 package io.queztl.runner.start;
 
 import io.queztl.api.spec.ContainerSetup;
+import io.queztl.api.spec.DnsSettings;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.Home;
@@ -37,6 +38,18 @@ public final class ContainerCopy {
             ip route replace default via %4$s dev eth%1$d metric %1$d
             """;
 
+    private static final String SEARCH =
+            """
+            if is_own /etc/resolv.conf && [ -f /etc/resolv.conf ]; then
+                text=%s
+                while IFS= read -r line; do
+                    case $line in search*) ;; *) text="$text$line
+            " ;; esac
+                done </etc/resolv.conf
+                printf %%s "$text" >/etc/resolv.conf
+            fi
+            """;
+
     private final Path folder;
     private final HostIo io;
 
@@ -65,7 +78,13 @@ public final class ContainerCopy {
         }
         List<UserNetwork> cards = built.vm().networks().interfaces();
         agent.setupScript(
-                script(context.spec(), image, source, cards, macs(lock.vm(), context.home())));
+                script(
+                        context.spec(),
+                        image,
+                        source,
+                        cards,
+                        macs(lock.vm(), context.home()),
+                        SavedContainer.isFetched(saved.snapshot())));
         return new ContainerCopy(saved.snapshot(), context.stdio().io());
     }
 
@@ -88,7 +107,8 @@ public final class ContainerCopy {
             Guest.Image image,
             SavedContainer source,
             List<UserNetwork> cards,
-            List<MacAddress> macs) {
+            List<MacAddress> macs,
+            boolean ofOtherHost) {
         StringBuilder script = new StringBuilder("PATH=/dev/.queztl/bin\n");
         String settings = macs.isEmpty() ? "" : "e" + macs.getFirst().value() + ",";
         for (int i = 1; i < macs.size(); i++) {
@@ -121,7 +141,7 @@ public final class ContainerCopy {
                                 + ",";
             }
         }
-        String names = names(image, source, gateway);
+        String names = names(image, source, gateway) + (ofOtherHost ? search(image, cards) : "");
         // The agent needs one process for what takes 'ip' five.
         String last =
                 settings.isEmpty()
@@ -134,6 +154,19 @@ public final class ContainerCopy {
                         ? ON_READ_ONLY_ROOT.formatted(ShellText.quoted(names))
                         : names)
                 + last;
+    }
+
+    /** Replaces the search domains of the host that has made the snapshot. */
+    private static String search(Guest.Image image, List<UserNetwork> cards) {
+        if (cards.isEmpty()
+                || (image.surroundings().dns() instanceof DnsSettings dns
+                        && !dns.search().isEmpty())) {
+            return "";
+        }
+        List<String> domains = cards.getFirst().searchDomains();
+        return SEARCH.formatted(
+                ShellText.quoted(
+                        domains.isEmpty() ? "" : "search " + String.join(" ", domains) + "\n"));
     }
 
     /** The saved name still resolves, because running programs have read it. */

@@ -24,10 +24,6 @@ import org.jspecify.annotations.Nullable;
 final class ArchiveReader {
     private static final int BLOCK = ArchiveWriter.BLOCK;
 
-    /** The names that the files of a snapshot can have; none contains a folder. */
-    private static final String NAMES =
-            "snapshot\\.json|state|gpu|memory(\\.\\d)?|power-on(\\.memory)?|disk\\d{1,4}(\\.base\\.(raw|layers(\\.[0-9a-f]{64})?)|(\\.base|\\.\\d)?\\.qcow2)";
-
     private static final int MAX_EXTENDED = 1 << 12;
     private static final int MAX_PIECES = 1 << 20;
     private static final int CHUNK = 1 << 18;
@@ -35,8 +31,14 @@ final class ArchiveReader {
     private final InputStream in;
     private final byte[] block = new byte[BLOCK];
 
-    ArchiveReader(InputStream in) {
+    private final String names;
+
+    /**
+     * @param names a pattern of the files' names, none of which contains a folder
+     */
+    ArchiveReader(InputStream in, String names) {
         this.in = in;
+        this.names = names;
     }
 
     /** Limits the size of a file before it is unpacked. */
@@ -58,7 +60,7 @@ final class ArchiveReader {
         }
         Map<String, String> records = records((int) extended);
         String name = records.getOrDefault(ArchiveWriter.NAME, "");
-        if (!name.matches(NAMES)) {
+        if (!name.matches(names)) {
             throw new IOException("it has a file that does not belong in a snapshot");
         }
         long size = number(records.getOrDefault(ArchiveWriter.SIZE, ""), 10);

@@ -69,6 +69,12 @@ public final class ReadyStore {
         }
     }
 
+    /** Runs work on a folder that does not exist yet, and is deleted afterwards. */
+    public <E extends Exception> void withTemporary(SnapshotStore.Work<E> work)
+            throws E, IOException, InterruptedException {
+        snapshots.withTemporary("work", work);
+    }
+
     /** Lists the snapshots, the most recently used first. */
     public List<Entry> list() {
         List<Entry> all = new ArrayList<>();

@@ -41,12 +41,23 @@ public record SavedContainer(
         Map<String, Long> checksums) {
     private static final String FILE = "saved.json";
     private static final String OUTPUT = "output";
+    private static final String FETCHED = "fetched";
     private static final String SUMMED = "output|learnt-\\w+|volume\\d+|disk\\d+\\.qcow2";
     private static final int MAX_OUTPUT = 16 << 20;
 
     /** Whether a snapshot's folder is that of a saved container. */
     public static boolean isIn(Path folder) {
         return Files.exists(folder.resolve(FILE));
+    }
+
+    /** Records that a ready snapshot has come from a registry. */
+    public static void markFetched(Path folder) throws IOException {
+        Files.createFile(folder.resolve(FETCHED));
+    }
+
+    /** Whether a ready snapshot was made on another host. */
+    public static boolean isFetched(Path folder) {
+        return Files.exists(folder.resolve(FETCHED));
     }
 
     /** Reads the record in a snapshot's folder. */

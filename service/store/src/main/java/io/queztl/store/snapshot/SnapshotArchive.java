@@ -21,14 +21,24 @@ public final class SnapshotArchive {
     private static final String FIRST = "snapshot.json";
     private static final int BUFFER = 1 << 18;
 
+    /** The names that the files of a snapshot can have. */
+    private static final String NAMES =
+            "snapshot\\.json|state|gpu|memory(\\.\\d)?|power-on(\\.memory)?|disk\\d{1,4}(\\.base\\.(raw|layers(\\.[0-9a-f]{64})?)|(\\.base|\\.\\d)?\\.qcow2)";
+
     private SnapshotArchive() {}
 
     /** Writes the folder of a snapshot, which must not change meanwhile, and closes the stream. */
     public static void write(Path folder, OutputStream to) throws IOException {
+        write(folder, ".*", to);
+    }
+
+    /** Writes only the files whose names match a pattern. */
+    public static void write(Path folder, String names, OutputStream to) throws IOException {
         List<Path> files;
         try (var all = Files.list(folder)) {
             files =
                     all.filter(file -> !file.endsWith(FIRST) && !DataMap.isMap(file))
+                            .filter(file -> String.valueOf(file.getFileName()).matches(names))
                             .sorted()
                             .toList();
         }
@@ -64,12 +74,23 @@ public final class SnapshotArchive {
     public static void read(
             InputStream from, Path folder, long firstLimit, ToLongFunction<String> limit)
             throws IOException {
+        read(from, folder, NAMES, firstLimit, limit);
+    }
+
+    /** Unpacks an archive whose files have the names of another pattern. */
+    public static void read(
+            InputStream from,
+            Path folder,
+            String names,
+            long firstLimit,
+            ToLongFunction<String> limit)
+            throws IOException {
         // The folder holds the guest's secrets.
         Files.createDirectory(
                 folder,
                 PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
         InputStream in = new BufferedInputStream(AnyCompression.open(from), BUFFER);
-        ArchiveReader archive = new ArchiveReader(in);
+        ArchiveReader archive = new ArchiveReader(in, names);
         String first = archive.next(folder, name -> name.equals(FIRST) ? firstLimit : -1);
         while (first != null && archive.next(folder, limit::applyAsLong) != null) {}
     }

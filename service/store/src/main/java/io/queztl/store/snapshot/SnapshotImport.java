@@ -81,7 +81,7 @@ public final class SnapshotImport {
             // A disk can have any size; the reader checks the free space.
             default ->
                     file.contains("memory")
-                            ? SnapshotManifest.read(folder, home).spec().memoryBytes() + MAX_ROM
+                            ? SnapshotManifest.read(folder, home).spec().mostMemory() + MAX_ROM
                             : Long.MAX_VALUE;
         };
     }

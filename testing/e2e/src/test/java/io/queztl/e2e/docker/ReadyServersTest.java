@@ -18,9 +18,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/**
- * Real servers behind the socket of {@code QUEZTL_READY=true}, with clients in other containers.
- */
+/** Real servers from ready snapshots, with clients in other containers. */
 @LongTest
 @Timeout(3600)
 class ReadyServersTest extends DockerFixture {
@@ -41,11 +39,8 @@ class ReadyServersTest extends DockerFixture {
         importImage();
         done("network", "create", "peers");
         String options =
-                "-H %s run -d -v /data --network peers --expose %d%s"
-                        .formatted(
-                                own.done("docker", "--ready").strip(),
-                                port,
-                                announces ? "" : " -l io.queztl.ready.announces=false");
+                "run -d -l io.queztl.ready=true -v /data --network peers --expose %d%s"
+                        .formatted(port, announces ? "" : " -l io.queztl.ready.announces=false");
         List<Future<String>> copies = new ArrayList<>();
         try (ExecutorService clients = Executors.newVirtualThreadPerTaskExecutor()) {
             for (int i = 0; i < 3; i++) {

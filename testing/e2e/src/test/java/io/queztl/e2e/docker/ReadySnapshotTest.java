@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.queztl.e2e.support.AtOnce;
+import io.queztl.e2e.support.LocalRegistry;
 import io.queztl.e2e.support.Queztl;
 import java.io.InputStream;
 import java.net.URI;
@@ -127,6 +128,54 @@ class ReadySnapshotTest extends DockerFixture {
     }
 
     @Test
+    void pushedSnapshot_servesAHostThatHasNone_unlessItAsksForMoreOfTheHost() throws Exception {
+        try (LocalRegistry registry = LocalRegistry.start(folder)) {
+            String name = registry.host() + "/server:1";
+            line("tag", image, name);
+            line("push", name);
+            image = name;
+            String push = READY + "-l io.queztl.ready.push=true -v /data -p 80";
+            String auto = "-l io.queztl.ready=auto -v /data -p 80 --cpu-shares 512";
+            String first = run(push, SERVER);
+            String token = page(first);
+            String key = snapshot(first);
+            own.done("prune", "-f", "ready");
+
+            String fetched = run(READY + "-v /data -p 80", SERVER);
+            assertThat(page(fetched)).isEqualTo(token);
+            assertThat(line("logs", fetched)).isEqualTo(token);
+            assertThat(exec(fetched, "cat /etc/resolv.conf; ls /bin"))
+                    .isEqualTo(exec(first, "cat /etc/resolv.conf; ls /bin"));
+            assertThat(snapshot(run(auto, SERVER))).isEqualTo(key);
+
+            Path manifest = file("ready/" + key + "/snapshot.json");
+            String share =
+                    "{\"kind\":\"share\",\"folder\":\"%s\",\"tag\":\"host\"},".formatted(folder);
+            String hostile =
+                    Files.readString(manifest)
+                            .replace("{\"kind\":\"agent\"", share + "{\"kind\":\"agent\"")
+                            .replaceFirst(",\"crc32c\":\\d+", "");
+            Files.delete(manifest);
+            Files.writeString(manifest, hostile);
+            Files.delete(file("ready/" + key + "/fetched"));
+            run(push, SERVER);
+            own.done("prune", "-f", "ready");
+            assertThat(page(run(READY + "-v /data -p 80", SERVER))).isNotEqualTo(token);
+            assertThat(file("ready/" + key + "/fetched")).doesNotExist();
+        }
+    }
+
+    @Test
+    void auto_startsAtOnce_andLeavesASnapshotForLaterContainers() throws Exception {
+        String auto = "-l io.queztl.ready=auto -v /data -p 80";
+        String script = "true auto; " + SERVER;
+        String first = run(auto, script);
+        assertThat(reason(first)).isEqualTo("its snapshot is still being made");
+        line("rm -fv", first);
+        assertThat(snapshot(run(READY + "-v /data -p 80", script))).isNotEmpty();
+    }
+
+    @Test
     void pageAndHealthCheck_areAwaited() throws Exception {
         String late = "httpd -h /data; sleep 3; echo late >/data/index.html; echo done; sleep 1000";
         together(
@@ -220,6 +269,16 @@ class ReadySnapshotTest extends DockerFixture {
                     assertThat(reason(run(READY + "--network both", "wget http://peer; httpd -f")))
                             .startsWith("it contacts peer");
                 });
+        assertThat(
+                        docker(
+                                        "",
+                                        "run",
+                                        "-l=io.queztl.ready=true",
+                                        "-l=io.queztl.ready.push=true",
+                                        "-v=named:/data",
+                                        image)
+                                .err())
+                .contains("cannot push the ready snapshot", "named or shared volume");
         assertThat(docker("", "create", "-l", "io.queztl.ready=soon", image).err())
                 .contains("invalid label io.queztl.ready=soon");
     }

@@ -1,19 +1,23 @@
 package io.queztl.e2e.library;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
+import io.queztl.base.files.Home;
 import io.queztl.e2e.support.ExampleImages;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
+import io.queztl.store.snapshot.ReadyStore;
 import io.queztl.testcontainers.QueztlStrategy;
 import java.io.InputStream;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.testcontainers.containers.GenericContainer;
 import org.testcontainers.containers.wait.strategy.Wait;
@@ -61,11 +65,13 @@ class TestcontainersTest extends OwnFoldersFixture {
             assertThat(own.done("ps", "-aq")).isEmpty();
             assertThat(folder.resolve("queztl/ready")).doesNotExist();
 
-            // Each run has other labels, ports and file times, and both get the same snapshot.
+            // Each run has other labels, ports and file times, and the second gets the first's
+            // snapshot.
             tests.environment().put("QUEZTL_READY", "true");
-            for (int run = 0; run < 2; run++) {
-                assertThat(Tool.run(tests)).contains("page: copied\n", "Used=true");
-            }
+            assertThat(Tool.run(tests)).contains("page: copied\n", "Used=false");
+            ReadyStore snapshots = new ReadyStore(new Home(Map.copyOf(tests.environment())));
+            await("the twin's snapshot").until(() -> !snapshots.list().isEmpty());
+            assertThat(Tool.run(tests)).contains("page: copied\n", "Used=true");
             assertThat(own.done("prune", "-f", "ready")).hasLineCount(1);
         } finally {
             registry.stop(0);
