@@ -55,11 +55,13 @@ class Starts {
                     .withExposedPorts(8080)
                     .waitingFor(Wait.forHttp(PAGE));
         }
-        return name.equals("postgres")
+        GenericContainer<?> server = name.equals("postgres")
                 ? new PostgreSQLContainer(image.asCompatibleSubstituteFor("postgres"))
                 : new GenericContainer<>(image)
                         .withExposedPorts(8080)
                         .waitingFor(Wait.forLogMessage(".*Server startup in.*", 1));
+        // The first start waits for its snapshot, so that all later ones have it.
+        return server.withLabel("io.queztl.ready", "true");
     }
 
     private static void use(GenericContainer<?> server) throws Exception {
