@@ -132,7 +132,9 @@ final class Takeover {
                 definition,
                 draft -> {
                     draft.place(new Place(vm.epoch(), Place.State.HERE, null));
-                    new StoredIdentity(cluster.home(), draft).create(definition.spec().guest());
+                    if (VmRecords.identity(vm) instanceof String identity) {
+                        new StoredIdentity(cluster.home(), draft).restore(identity);
+                    }
                 });
         cluster.log().accept("VM '%s' is failing over to this node.".formatted(vm.name()));
     }

@@ -1,6 +1,7 @@
 package io.queztl.cluster.view;
 
 import io.queztl.api.VmDefinition;
+import io.queztl.api.spec.SharedRoot;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.member.Cluster;
@@ -9,6 +10,7 @@ import io.queztl.cluster.network.VmNetworking;
 import io.queztl.cluster.state.VmChange;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.cluster.state.Volumes;
+import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.linux.Reasons;
 import io.queztl.store.vm.Place;
 import io.queztl.store.vm.Removals;
@@ -220,12 +222,24 @@ final class RecordKeeper {
     }
 
     private void followDefinition(VmRecord record, StoredVm vm) throws InterruptedException {
-        Object revision = List.of(vm.revision(), vm.description().toFile().lastModified());
+        StoredIdentity identity = new StoredIdentity(cluster.home(), vm);
+        boolean readable = cluster.store().current().supports(VmRecords.IDENTITY_VERSION);
+        Object revision =
+                List.of(
+                        vm.revision(),
+                        vm.description().toFile().lastModified(),
+                        identity.revision(),
+                        readable);
         if (revision.equals(recordedRevisions.get(vm.id()))) {
             return;
         }
         VmDefinition definition = StoredDefinition.read(vm, cluster.home());
-        String text = VmRecords.text(definition, cluster.home());
+        // Such a VM can fail over without its folder, and without a checkpoint of it.
+        boolean needed =
+                SharedRoot.of(definition.spec()) != null && !definition.placement().failsOver();
+        String text =
+                VmRecords.text(
+                        definition, readable && needed ? identity.text() : null, cluster.home());
         int cpus = definition.spec().cpus();
         long memory = definition.spec().memoryBytes();
         if (!text.equals(record.definition())

@@ -3,10 +3,13 @@ package io.queztl.cluster.view;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmDefinitionJson;
 import io.queztl.api.VmInfo;
+import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.guests.identity.StoredIdentity;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -14,6 +17,12 @@ import org.jspecify.annotations.Nullable;
 public final class VmRecords {
     /** Every member holds every record in memory, so a longer definition is only in its folder. */
     private static final int MAX_DEFINITION_CHARS = 1 << 16;
+
+    /** The member of a definition that has the text of the VM's {@link StoredIdentity}. */
+    private static final String IDENTITY = "identity";
+
+    /** The state version from which all nodes can read a definition with that member. */
+    static final int IDENTITY_VERSION = 5;
 
     private VmRecords() {}
 
@@ -34,18 +43,40 @@ public final class VmRecords {
 
     /** Returns the value of {@link VmRecord#definition}. */
     static String text(VmDefinition vm, Home home) {
-        String text = VmDefinitionJson.write(vm.named(null), home);
+        return text(vm, null, home);
+    }
+
+    /** Includes an identity, unless that is null. */
+    static String text(VmDefinition vm, @Nullable String identity, Home home) {
+        Map<String, @Nullable Object> members = VmDefinitionJson.description(vm.named(null), home);
+        if (identity != null) {
+            members.put(IDENTITY, identity);
+        }
+        String text = VmSpecJson.text(members);
         return text.length() > MAX_DEFINITION_CHARS ? "" : text;
     }
 
     /** Returns the definition in a record; null if there is none that this version can read. */
     public static @Nullable VmDefinition definition(VmRecord vm, Home home) {
         try {
-            return Json.parse(vm.definition()) instanceof Map<?, ?> members
-                    ? VmDefinitionJson.readDescription(members, "the cluster's record", home)
-                    : null;
-        } catch (Json.SyntaxException | CommandException e) {
+            Map<String, @Nullable Object> members = members(vm).members();
+            members.remove(IDENTITY);
+            return VmDefinitionJson.readDescription(members, "the cluster's record", home);
+        } catch (CommandException e) {
             return null;
+        }
+    }
+
+    /** Returns the text of the identity in a record; null if it has none. */
+    public static @Nullable String identity(VmRecord vm) {
+        return members(vm).textOrNull(IDENTITY);
+    }
+
+    private static JsonObject members(VmRecord vm) {
+        try {
+            return JsonObject.of(Json.parse(vm.definition()));
+        } catch (Json.SyntaxException e) {
+            return JsonObject.of(null);
         }
     }
 

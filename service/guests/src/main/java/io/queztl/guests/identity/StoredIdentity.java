@@ -5,6 +5,7 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.files.FileIdentity;
 import io.queztl.base.files.Home;
 import io.queztl.devices.net.MacAddress;
 import io.queztl.linux.DurableFiles;
@@ -19,6 +20,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The {@link Identity} of a persistent VM. It is a file of the VM's folder, and so goes wherever
@@ -120,6 +122,25 @@ public final class StoredIdentity {
     /** Gives a VM that is being created the UUID that it had elsewhere. */
     public void adopt(UUID uuid) {
         write(new Identity(uuid.toString(), null, 0));
+    }
+
+    /** Returns the file's text, for a node that may have to do without the folder; null if none. */
+    public @Nullable String text() {
+        return Files.exists(file) ? VmFile.text(read()) : null;
+    }
+
+    /** Returns a value that changes whenever {@link #text} does. */
+    public Object revision() {
+        try {
+            return FileIdentity.of(file);
+        } catch (IOException e) {
+            return ""; // It has no file yet.
+        }
+    }
+
+    /** Gives a VM that is being created again the {@link #text} of its lost folder. */
+    public void restore(String text) throws IOException {
+        write(VmFile.parse(text, "the cluster's record", Identity.class));
     }
 
     /** Fixes the slots of the present devices. It must precede each change of them. */

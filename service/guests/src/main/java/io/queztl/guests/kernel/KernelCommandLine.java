@@ -71,9 +71,13 @@ public final class KernelCommandLine {
         return of(null, append == null ? POLLED_SHARES : POLLED_SHARES + " " + append, verbose);
     }
 
-    /** Builds the command line of the stock kernel for an image; see {@link #of}. */
-    public static String ofImage(@Nullable String append, boolean verbose) {
-        String own = CONTAINER + HALT_POLLING;
+    /**
+     * Builds the command line of the stock kernel for an image; see {@link #of}.
+     *
+     * @param polls false under KVM, which polls by itself, and only while the host has a free CPU
+     */
+    public static String ofImage(@Nullable String append, boolean verbose, boolean polls) {
+        String own = CONTAINER + (polls ? HALT_POLLING : "");
         return ofSharing(append == null ? own : own + " " + append, verbose);
     }
 

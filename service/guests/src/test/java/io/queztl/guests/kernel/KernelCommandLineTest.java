@@ -27,7 +27,8 @@ class KernelCommandLineTest {
                 .isEqualTo("console=ttyS0 panic=-1 cryptomgr.notests quiet loglevel=3");
         assertThat(KernelCommandLine.of(null, "nosmp", true))
                 .isEqualTo("console=ttyS0 panic=-1 cryptomgr.notests nosmp");
-        assertThat(KernelCommandLine.ofImage("nosmp", true))
+        assertThat(KernelCommandLine.ofImage(null, true, false)).doesNotContain("haltpoll");
+        assertThat(KernelCommandLine.ofImage("nosmp", true, true))
                 .endsWith(
                         "notests queztl.virtiofs_poll=1 cgroup_disable=pressure"
                                 + " cgroup.memory=nokmem,nosocket cpuidle_haltpoll.force=1 nosmp");

@@ -323,7 +323,8 @@ public final class BootFiles implements AutoCloseable {
     private VmConfig stockKernel(Guest.Linux linux) {
         String line =
                 spec.guest() instanceof Guest.Image
-                        ? KernelCommandLine.ofImage(linux.append(), linux.verbose())
+                        ? KernelCommandLine.ofImage(
+                                linux.append(), linux.verbose(), accelerator.hardware() == null)
                         : KernelCommandLine.ofSharing(linux.append(), linux.verbose());
         return machine(VmConfig.of(LATER))
                 .withCommandLine(withCpuOptions(line))

@@ -23,12 +23,14 @@ import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.ThroughLauncher;
 import io.queztl.e2e.support.TinyKernel;
 import io.queztl.e2e.support.Tool;
+import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.images.disk.Images;
 import io.queztl.limits.Ports;
 import io.queztl.linux.BootClock;
 import io.queztl.node.LocalNode;
 import io.queztl.store.cluster.Lease;
 import io.queztl.store.cluster.LeaseFile;
+import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.AsideStore;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
@@ -43,6 +45,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import org.jspecify.annotations.Nullable;
@@ -485,6 +488,13 @@ class FailoverTest {
     void missingOrUnreadableFolder_isRestoredFromTheLastCheckpoint_orFromCephByOrder()
             throws Exception {
         LoggingVm manual = onCeph();
+        UUID uuid = UUID.randomUUID();
+        identity(manual).adopt(uuid);
+        String ledger = MemberFile.folder(cluster.nodes.home(nodeOf(manual))).toString();
+        await("the record of the identity")
+                .until(() ->
+                        Tool.result(new ProcessBuilder("grep", "-rq", "" + uuid, ledger)).status()
+                                == 0);
         StoredVm garbled = runTiny("garbled", "--ha");
         db.append(own, "before the stop");
         cluster.on(own).done("stop", "--force", DB, "garbled");
@@ -497,6 +507,7 @@ class FailoverTest {
 
         awaitInspect(ON_CEPH, "is missing");
         cluster.on(other).done("cluster", "failover", ON_CEPH);
+        assertThat(identity(manual).text()).contains(uuid.toString());
         cluster.on(other).done("start", ON_CEPH);
         awaitInspect(DB, "failed over from node" + own);
         awaitInspect("garbled", "failed over from node" + own);
@@ -509,6 +520,11 @@ class FailoverTest {
         cluster.on(other).done("start", DB);
         manual.awaitIntact(1, 2, 3);
         db.awaitIntact(own);
+    }
+
+    private StoredIdentity identity(LoggingVm vm) throws Exception {
+        int node = nodeOf(vm);
+        return new StoredIdentity(cluster.nodes.home(node), vm.stored(node));
     }
 
     /** It ends the cluster. */
