@@ -37,6 +37,7 @@ final class OptionTable {
             --volume --mount | ++++---+
             --kernel | +++++---
             --kernel-modules | +++-----
+            --host-root | +-------
             --initrd | ----+---
             --append --unpack-initrd | ++++++-+
             --cold | ++++===+

@@ -28,6 +28,7 @@ import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.MemorySize;
 import io.queztl.vmm.config.VmConfig;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -100,6 +101,8 @@ public final class RunCommand implements Callable<Integer> {
     /** Full systems and their package managers need more than the default. */
     private static final String DISTRO_MEMORY = "1G";
 
+    private static final String TREE_KERNEL = "arch/x86/boot/bzImage";
+
     private final Home home;
     private final HostIo io;
 
@@ -107,7 +110,7 @@ public final class RunCommand implements Callable<Integer> {
             names = "--kernel",
             paramLabel = "FILE|NAME",
             description =
-                    "a bzImage, ELF vmlinux or multiboot kernel, or a name from 'queztl"
+                    "a bzImage, ELF vmlinux or multiboot kernel, a built Linux tree, or a name from 'queztl"
                             + " kernel ls', such as 'stock' for Debian's (default: the one chosen"
                             + " with 'queztl kernel use')")
     private @Nullable Path kernel;
@@ -118,6 +121,12 @@ public final class RunCommand implements Callable<Integer> {
             description =
                     "the modules of the --kernel FILE, such as /lib/modules/RELEASE; the stock guest or IMAGE loads its drivers from there")
     private @Nullable Path kernelModules;
+
+    @Option(
+            names = "--host-root",
+            description =
+                    "run the command of --exec with the host's files, read-only, in the current folder")
+    private boolean hostRoot;
 
     @Option(
             names = "--initrd",
@@ -392,8 +401,17 @@ public final class RunCommand implements Callable<Integer> {
     }
 
     private VmDefinition fromOptions() {
+        if (kernel != null && Files.isRegularFile(kernel.resolve(TREE_KERNEL))) {
+            kernelModules = Objects.requireNonNullElse(kernelModules, kernel);
+            kernel = kernel.resolve(TREE_KERNEL);
+        } else if (kernel != null && Files.isRegularFile(kernel.resolve("Kbuild"))) {
+            throw CommandException.usage(
+                    "--kernel: %s has no %s; run make there first.".formatted(kernel, TREE_KERNEL));
+        }
         if (kernelModules != null) {
             importKernel(kernelModules);
+        } else if (hostRoot && kernel != null && kernelName() == null) {
+            kernel = Path.of(KernelStore.of(home).addOnce(kernel, null).name());
         }
         if (guestOptions.hasDistro()) {
             // The warnings follow in definition().
@@ -431,6 +449,12 @@ public final class RunCommand implements Callable<Integer> {
             throw CommandException.usage(
                     "--kernel-modules: %s is not a folder; name one such as /lib/modules/RELEASE."
                             .formatted(modules));
+        }
+        try {
+            // The guest's mounts would hide what a link leads to.
+            kernelModules = modules.toRealPath();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         }
         kernel = Path.of(KernelStore.of(home).addOnce(kernel, modules.toAbsolutePath()).name());
     }
@@ -484,6 +508,11 @@ public final class RunCommand implements Callable<Integer> {
         }
         SpecResolver resolver = new SpecResolver(home);
         Guest guest = guest();
+        List<DeviceConfig> all = new ArrayList<>(devices.configs(resolver));
+        if (hostRoot && guest instanceof Guest.Stock stock) {
+            guest = new Guest.Stock(HostRoot.command(exec, kernelModules), stock.linux());
+            all.add(HostRoot.SHARE);
+        }
         return VmSpec.builder(guest)
                 .name(control.name())
                 .cpus(cpus.count() * perNode("--cpus"))
@@ -492,7 +521,7 @@ public final class RunCommand implements Callable<Integer> {
                 .timeScale(nodes.timeScale())
                 .cpuModel(cpuModel)
                 .accelerator(AcceleratorChoice.parse(accelerator))
-                .devices(withScreenOfGpu(devices.configs(resolver)))
+                .devices(withScreenOfGpu(all))
                 .mounts(devices.mounts(resolver))
                 .patience(devices.patience())
                 .tty(guestOptions.asksTerminal())

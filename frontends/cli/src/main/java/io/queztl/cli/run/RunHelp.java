@@ -116,6 +116,7 @@ public final class RunHelp {
                 List.of(
                         "--kernel",
                         "--kernel-modules",
+                        "--host-root",
                         "--initrd",
                         "--append",
                         "--verbose",

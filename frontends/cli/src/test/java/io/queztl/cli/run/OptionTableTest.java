@@ -63,7 +63,7 @@ class OptionTableTest {
     private static final Set<String> WITHOUT_SAMPLE =
             Set.of(
                     ("--help --version --spec --print-spec --detach --rm --quiet --kernel --initrd"
-                                    + " --kernel-modules --init --boot --distro --firmware --node --local")
+                                    + " --kernel-modules --host-root --init --boot --distro --firmware --node --local")
                             .split(" "));
 
     @TempDir Path folder = Path.of("");

@@ -217,6 +217,9 @@ public final class KernelStore {
         try (LockFile _ = LockFile.exclusive(DataFolder.createPrivate(root).resolve(".import"))) {
             MessageDigest sum = Digest.start();
             sum.update(String.valueOf(modules).getBytes(StandardCharsets.UTF_8));
+            if (modules != null) {
+                sum.update(StockModules.fingerprint(modules).getBytes(StandardCharsets.UTF_8));
+            }
             String name = "file-" + Digest.shown(Digest.ofFile(file, sum));
             return knows(name) ? get(name) : add(name, file, modules);
         } catch (IOException e) {

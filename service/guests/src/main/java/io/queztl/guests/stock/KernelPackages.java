@@ -231,10 +231,7 @@ final class KernelPackages {
      */
     static void copy(Path tree, Path folder) throws IOException {
         KernelPackages work = new KernelPackages(folder);
-        List<Path> files;
-        try (Stream<Path> all = Files.walk(tree.toRealPath())) {
-            files = all.filter(Files::isRegularFile).toList();
-        }
+        List<Path> files = moduleFiles(tree);
         Set<String> requested = new HashSet<>(StockModules.drivers());
         Set<String> sought = new HashSet<>();
         while (sought.addAll(requested)) {
@@ -250,6 +247,21 @@ final class KernelPackages {
             work.builtIn.addAll(sought);
         }
         work.write(work.index());
+    }
+
+    /** Returns the modules and the lists of built-in drivers of a tree, sorted. */
+    static List<Path> moduleFiles(Path tree) throws IOException {
+        try (Stream<Path> all = Files.walk(tree.toRealPath())) {
+            return all.filter(
+                            file -> {
+                                String path = "lib/modules/any/" + file.getFileName();
+                                return MODULE.matcher(path).matches()
+                                        || BUILT_IN.matcher(path).matches();
+                            })
+                    .filter(Files::isRegularFile)
+                    .sorted()
+                    .toList();
+        }
     }
 
     /** A line such as {@code kernel/fs/ext4/ext4.ko}. */

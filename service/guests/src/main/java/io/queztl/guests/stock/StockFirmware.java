@@ -50,6 +50,14 @@ public record StockFirmware(Path rom, @Nullable Path variables) {
     private static final List<Source> SEABIOS =
             List.of(new Source("seabios", List.of("usr/share/seabios/bios-256k.bin")));
 
+    private static final List<Source> VGA_BIOS =
+            List.of(new Source("seabios", List.of("usr/share/seabios/vgabios-isavga.bin")));
+
+    /** Finds or fetches SeaBIOS's option ROM for a VGA, like {@link #seabios}. */
+    public static Path vgaBios(CacheFolder cache, Consumer<String> progress) {
+        return obtain(VGA_BIOS, cache, progress).rom;
+    }
+
     /**
      * Finds or fetches SeaBIOS.
      *
@@ -99,7 +107,7 @@ public record StockFirmware(Path rom, @Nullable Path variables) {
     /** Downloads SeaBIOS and OVMF into an empty folder, with their {@link Provenance}. */
     public static void export(PackageSource packages, Path folder, Consumer<String> progress)
             throws IOException {
-        unpack(SEABIOS, packages, folder, progress);
+        unpack(List.of(SEABIOS.getFirst(), VGA_BIOS.getFirst()), packages, folder, progress);
         unpack(OVMF, packages, folder, progress);
     }
 

@@ -2,6 +2,7 @@ package io.queztl.guests.stock;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.files.FileIdentity;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -179,6 +180,15 @@ public final class StockModules {
      */
     public static void copy(Path tree, Path folder) throws IOException {
         KernelPackages.copy(tree, folder);
+    }
+
+    /** Returns a text that changes when a module of such a tree is built again. */
+    public static String fingerprint(Path tree) throws IOException {
+        StringBuilder lines = new StringBuilder();
+        for (Path file : KernelPackages.moduleFiles(tree)) {
+            lines.append(FileIdentity.of(file));
+        }
+        return lines.toString();
     }
 
     static Properties index(Path folder) throws IOException {

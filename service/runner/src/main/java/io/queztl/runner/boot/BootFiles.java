@@ -401,8 +401,28 @@ public final class BootFiles implements AutoCloseable {
                 };
         Path keep = requested.variables() instanceof Path named ? named : ownVariables(found);
         FirmwareConfig parts =
-                new FirmwareConfig(found.rom(), found.variables(), keep, requested.debug());
+                new FirmwareConfig(
+                        found.rom(),
+                        found.variables(),
+                        keep,
+                        requested.debug(),
+                        vgaBios(requested));
         return complete(machine(VmConfig.of(parts)), seed);
+    }
+
+    /** An offline host with an export of 0.5.0 lacks it, and its VMs must still start. */
+    private @Nullable Path vgaBios(Guest.Firmware requested) {
+        if (!requested.firmware().equals("seabios") || !devices.hasScreen()) {
+            return null;
+        }
+        try {
+            return StockFirmware.vgaBios(cache, progress);
+        } catch (CommandException e) {
+            progress.accept(
+                    "warning: the screen stays black until the guest has a driver for its GPU: "
+                            + e.getMessage());
+            return null;
+        }
     }
 
     /** Creates the file now, since the target of a migration opens it only when it is confined. */

@@ -198,8 +198,17 @@ class ScreenTest {
     }
 
     @Test
+    void seabios_showsTheMenuOfGrub_andTakesKeys() throws Exception {
+        chooseInGrub("seabios");
+    }
+
+    @Test
     @LongTest
-    void ovmf_showsTheMenuOfGrub() throws Exception {
+    void ovmf_showsTheMenuOfGrub_andTakesKeys() throws Exception {
+        chooseInGrub("ovmf");
+    }
+
+    private void chooseInGrub(String firmware) throws Exception {
         GrubDisk.require();
         Path disk = GrubDisk.withMenu(folder);
         own.done(
@@ -208,14 +217,17 @@ class ScreenTest {
                 "--name",
                 "vm",
                 "--display",
-                "none",
+                "vnc",
                 "--firmware",
-                "ovmf",
+                firmware,
                 "--disk",
                 disk + ",format=raw");
         await("the bar of the selected entry")
                 .until(() -> hasBar(ScreenText.picture(node.screenshot("vm"))));
-        own.done("screenshot", "vm", Path.of("target/grub.png").toAbsolutePath().toString());
+        try (VncViewer viewer = viewer("vm")) {
+            viewer.typeLine("");
+            await("the entry's output").until(() -> own.done("logs", "vm").contains("chosen"));
+        }
     }
 
     /** Whether some row of pixels is lit from the first to the last quarter. */

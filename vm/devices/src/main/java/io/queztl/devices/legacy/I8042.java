@@ -5,12 +5,13 @@ import io.queztl.machine.irq.IrqLine;
 import io.queztl.machine.state.Snapshottable;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
 
 /**
  * The keyboard controller of a PC, enough for an operating system to probe it and to reset the
  * machine through it: {@link #data()} at port 0x60 and {@link #command()} at 0x64. There is no
- * auxiliary device; the keyboard is optional and answers commands but has no keys.
+ * auxiliary device; the keyboard is optional.
  */
 public final class I8042 implements Snapshottable<I8042State> {
     private static final int STATUS_OUTPUT = 0x01;
@@ -28,6 +29,8 @@ public final class I8042 implements Snapshottable<I8042State> {
 
     private static final int OUTPUT_PORT_DEFAULT = 0xcf;
     private static final int QUEUE = 16;
+    private static final int MAX_TYPED = 4096;
+    private static final int CONFIG_TRANSLATE = 0x40;
 
     private static final int KEYBOARD_ACK = 0xfa;
     private static final int KEYBOARD_RESEND = 0xfe;
@@ -38,6 +41,11 @@ public final class I8042 implements Snapshottable<I8042State> {
     private final Object lock = new Object();
     private final int[] ram = new int[32];
     private final ArrayDeque<Integer> output = new ArrayDeque<>(QUEUE);
+
+    /** What the keyboard has yet to send, and the keys that are down. A snapshot has neither. */
+    private final ArrayDeque<Integer> typed = new ArrayDeque<>();
+
+    private final BitSet held = new BitSet();
     private int outputPort = OUTPUT_PORT_DEFAULT;
     private boolean commandLast;
     private int expecting = -1;
@@ -54,6 +62,21 @@ public final class I8042 implements Snapshottable<I8042State> {
         this.keyboard = keyboard;
         this.reset = reset;
         ram[0] = CONFIG_DEFAULT;
+    }
+
+    /** Presses or releases a key, by Linux's code. A key that is down repeats. */
+    public void key(int code, boolean down) {
+        synchronized (lock) {
+            boolean set1 = (ram[0] & CONFIG_TRANSLATE) != 0 || scanCodeSet == 1;
+            List<Integer> bytes = ScanCodes.of(code, down, set1);
+            if (keyboard
+                    && !bytes.isEmpty()
+                    && (down ? typed.size() < MAX_TYPED : held.get(code))) {
+                held.set(code, down);
+                typed.addAll(bytes);
+                update();
+            }
+        }
     }
 
     /** Port 0x60. */
@@ -197,8 +220,12 @@ public final class I8042 implements Snapshottable<I8042State> {
                 answer(0xab, 0);
                 answer(0x83, 0);
             }
-            case 0xf4, 0xf5, 0xf6 -> answer(KEYBOARD_ACK, 0);
+            case 0xf4, 0xf5, 0xf6 -> {
+                typed.clear();
+                answer(KEYBOARD_ACK, 0);
+            }
             case 0xff -> {
+                typed.clear();
                 scanCodeSet = 2;
                 answer(KEYBOARD_ACK, 0);
                 answer(0xaa, 0);
@@ -214,6 +241,14 @@ public final class I8042 implements Snapshottable<I8042State> {
     }
 
     private void update() {
+        // One byte at a time, so that the answer to a command does not wait behind keys.
+        if (output.isEmpty()
+                && !typed.isEmpty()
+                && (ram[0] & CONFIG_KEYBOARD_OFF) == 0
+                && expecting < 0
+                && keyboardExpecting < 0) {
+            answer(typed.remove(), 0);
+        }
         Integer head = output.peek();
         boolean aux = head != null && (head >>> 8 & STATUS_AUX) != 0;
         line.set(head != null && !aux && (ram[0] & CONFIG_INTERRUPT) != 0);
@@ -248,6 +283,7 @@ public final class I8042 implements Snapshottable<I8042State> {
             outputPort = state.outputPort();
             commandLast = state.commandLast();
             expecting = state.expecting();
+            typed.clear();
             output.clear();
             output.addAll(state.output());
             keyboardExpecting = state.keyboardExpecting();

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.devices.RecordingLine;
 import io.queztl.testkit.state.SnapshotContract;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
@@ -86,6 +88,26 @@ class I8042Test {
         data(present, 0);
         assertThat(answer(present)).isEqualTo(0xfa);
         assertThat(answer(present)).isEqualTo(2);
+    }
+
+    @Test
+    void keys_comeInSetOneWhileTheControllerTranslates_andElseInSetTwo() {
+        int up = 103;
+        present.key(30, false); // was never pressed
+        for (int config : new int[] {0x65, 0x25}) {
+            command(present, 0x60);
+            data(present, config);
+            present.key(30, true);
+            present.key(up, true);
+            present.key(up, false);
+        }
+        List<Integer> bytes = new ArrayList<>();
+        while ((status(present) & 1) != 0) {
+            bytes.add(answer(present));
+        }
+        assertThat(bytes)
+                .containsExactly(0x1e, 0xe0, 0x48, 0xe0, 0xc8, 0x1c, 0xe0, 0x75, 0xe0, 0xf0, 0x75);
+        assertThat(line.takeRises()).isEqualTo(bytes.size());
     }
 
     @Test

@@ -142,6 +142,14 @@ final class Dsdt {
                         "RTC_",
                         define("_HID", eisaId("PNP0B00")),
                         define("_CRS", resources(io(Layout.RTC_PORT, 2), irq(Layout.RTC_IRQ)))));
+        if (machine.i8042()) {
+            byte[] used =
+                    resources(
+                            io(Layout.I8042_DATA_PORT, 1),
+                            io(Layout.I8042_COMMAND_PORT, 1),
+                            irq(Layout.KEYBOARD_IRQ));
+            devices.add(device("KBD_", define("_HID", eisaId("PNP0303")), define("_CRS", used)));
+        }
         if (machine.panic()) {
             devices.add(
                     device(

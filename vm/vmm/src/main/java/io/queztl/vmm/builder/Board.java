@@ -3,6 +3,7 @@ package io.queztl.vmm.builder;
 import io.queztl.devices.irq.IoApic;
 import io.queztl.devices.irq.IrqRouter;
 import io.queztl.devices.irq.Pic;
+import io.queztl.devices.legacy.I8042;
 import io.queztl.devices.legacy.Serial;
 import io.queztl.devices.power.GenerationId;
 import io.queztl.devices.share.InputGate;
@@ -137,6 +138,9 @@ final class Board {
 
     /** The firmware's variables; null without firmware. */
     @Nullable VariableStore variables;
+
+    /** Null without a PS/2 keyboard. Set with the chipset. */
+    @Nullable I8042 keyboard;
 
     private final Pic pic;
 

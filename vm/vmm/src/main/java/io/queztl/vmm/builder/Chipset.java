@@ -15,6 +15,8 @@ import io.queztl.devices.power.AcpiPm;
 import io.queztl.devices.power.GenerationId;
 import io.queztl.vmm.boot.SpareMemory;
 import io.queztl.vmm.config.BalloonConfig;
+import io.queztl.vmm.config.DisplayConfig;
+import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.layout.Layout;
 import java.io.OutputStream;
 
@@ -27,6 +29,11 @@ final class Chipset {
 
     Chipset(Board board) {
         this.board = board;
+    }
+
+    /** Whether there is a PS/2 keyboard. Firmware has no driver for that of VirtIO. */
+    static boolean hasKeyboard(VmConfig config) {
+        return config.firmware() != null && !config.devices(DisplayConfig.class).isEmpty();
     }
 
     /** Adds the timers, and the power management, which it returns: the clock's alarm wakes it. */
@@ -68,7 +75,9 @@ final class Chipset {
         board.mmio.add(Layout.GENERATION_ID, GenerationId.BYTES, generation);
         board.generation = generation;
         Runnable reset = () -> board.reset(new Outcome.Reset());
-        I8042 i8042 = new I8042(board.irqs.line(Layout.KEYBOARD_IRQ), false, reset);
+        boolean keyboard = hasKeyboard(board.config);
+        I8042 i8042 = new I8042(board.irqs.line(Layout.KEYBOARD_IRQ), keyboard, reset);
+        board.keyboard = keyboard ? i8042 : null;
         board.parts.add("i8042", i8042);
         board.ports.add(Layout.I8042_DATA_PORT, 1, i8042.data());
         board.ports.add(Layout.I8042_COMMAND_PORT, 1, i8042.command());

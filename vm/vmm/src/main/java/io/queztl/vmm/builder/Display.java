@@ -1,5 +1,8 @@
 package io.queztl.vmm.builder;
 
+import io.queztl.devices.legacy.I8042;
+import io.queztl.devices.legacy.Vga;
+import io.queztl.devices.screen.Picture;
 import io.queztl.devices.screen.Screen;
 import io.queztl.devices.screen.ScreenInput;
 import io.queztl.devices.virtio.gpu.VirtioGpu;
@@ -7,10 +10,16 @@ import io.queztl.devices.virtio.input.InputKind;
 import io.queztl.devices.virtio.input.VirtioInput;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.vmm.config.DisplayConfig;
+import io.queztl.vmm.layout.Layout;
+import org.jspecify.annotations.Nullable;
 
 /** A VM's screen, with the GPU that draws it and the devices that take its viewers' input. */
 public final class Display implements ScreenInput {
+    /** The name of the part. */
+    static final String VGA = "vga";
+
     private final Screen screen;
+    private final @Nullable I8042 earlyKeyboard;
     private final VirtioGpu gpu;
     private final VirtioInput keyboard;
     private final VirtioInput tablet;
@@ -18,6 +27,7 @@ public final class Display implements ScreenInput {
     /** Plugs in the three devices. */
     Display(DisplayConfig config, Board board, PciSlots slots) {
         GuestMemory memory = board.memory;
+        earlyKeyboard = board.keyboard;
         screen = new Screen(config.width(), config.height());
         gpu =
                 slots.add(
@@ -33,6 +43,24 @@ public final class Display implements ScreenInput {
                         InputKind.TABLET.pciClass());
     }
 
+    /** Adds a VGA, which has the screen while the GPU has no driver. */
+    void addVga(Board board) {
+        Vga vga = board.parts.add(VGA, new Vga(board.timers, this::showVga));
+        board.ports.add(Layout.VGA_PORT, Vga.PORTS, vga.ports());
+        board.mmio.add(Layout.VGA_WINDOW, Vga.WINDOW, vga.window());
+        board.memory.remap(Layout.VGA_WINDOW, Vga.WINDOW, -1, false);
+    }
+
+    private void showVga(Picture picture) {
+        // Under the screen's lock, so that this never follows the GPU's first picture.
+        synchronized (screen) {
+            if (!gpu.live()) {
+                screen.switchOn(picture.width(), picture.height());
+                screen.draw(picture, picture.area(), 0, 0);
+            }
+        }
+    }
+
     /** What the guest shows. */
     public Screen screen() {
         return screen;
@@ -46,6 +74,10 @@ public final class Display implements ScreenInput {
 
     @Override
     public void key(int code, boolean down) {
+        // Each keyboard ignores the release of a key that it has not got.
+        if (earlyKeyboard != null && !(down && keyboard.live())) {
+            earlyKeyboard.key(code, down);
+        }
         keyboard.key(code, down);
     }
 

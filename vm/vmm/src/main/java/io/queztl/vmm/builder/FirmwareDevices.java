@@ -20,9 +20,11 @@ import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.UUID;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** What a machine has when firmware boots it: ROM, flash, and the device that tells it the rest. */
 final class FirmwareDevices {
@@ -39,6 +41,7 @@ final class FirmwareDevices {
 
     private final FirmwareConfig config;
     private final byte[] rom;
+    private final byte @Nullable [] vgaBios;
     private final VariableStore variables;
 
     /**
@@ -56,7 +59,12 @@ final class FirmwareDevices {
                     "firmware %s has %d bytes: it must have 64 KiB or more, in units of 4 KiB."
                             .formatted(config.rom(), rom.length));
         }
+        vgaBios = config.vgaBios() instanceof Path file ? FirmwareFile.read(file, MAX_BYTES) : null;
         variables = closer.add(VariableStore.open(config, MAX_BYTES - rom.length, detached));
+    }
+
+    boolean hasVgaBios() {
+        return vgaBios != null;
     }
 
     /** Sets the watch that is notified when variables cannot be written. */
@@ -81,7 +89,12 @@ final class FirmwareDevices {
     }
 
     /** Adds flash and what tells the firmware of the machine. */
-    void add(Board board, PciHostBridge bridge, AcpiMachine machine, List<String> bootOrder) {
+    void add(
+            Board board,
+            PciHostBridge bridge,
+            AcpiMachine machine,
+            List<String> bootOrder,
+            boolean vga) {
         GuestMemory memory = board.memory;
         board.variables = variables;
         byte[] content = variables.content();
@@ -107,6 +120,9 @@ final class FirmwareDevices {
             byte[] structures = Smbios.structures(uuid);
             cfg.file("etc/smbios/smbios-anchor", Smbios.entry(structures));
             cfg.file("etc/smbios/smbios-tables", structures);
+        }
+        if (vga && vgaBios != null) {
+            cfg.file("vgaroms/vgabios.bin", vgaBios);
         }
         Supplier<AcpiLinker> tables = () -> AcpiLinker.of(machine.withPci(pci(board, bridge)));
         cfg.file(AcpiLinker.TABLES_FILE, TABLES_BYTES, () -> tables.get().tables());

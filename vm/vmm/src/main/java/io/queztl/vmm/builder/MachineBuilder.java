@@ -238,7 +238,11 @@ public final class MachineBuilder {
             board.compute = closer.add(gpus.apply(gpu));
         }
         AcpiMachine machine =
-                new AcpiMachine(config.cpus(), Chipset.SERIAL_PORTS, false, true)
+                new AcpiMachine(
+                                config.cpus(),
+                                Chipset.SERIAL_PORTS,
+                                Chipset.hasKeyboard(config),
+                                true)
                         .with(
                                 !config.devices(WatchdogConfig.class).isEmpty(),
                                 !config.devices(PanicConfig.class).isEmpty())
@@ -302,12 +306,28 @@ public final class MachineBuilder {
             board.mmio.add(Layout.ECAM, PciHostBridge.ECAM_WINDOW, bridge.ecam());
             slots.assignAddresses();
         } else {
-            firmware.add(board, bridge, machine, devices.disks().bootOrder());
+            boolean vga = hasVga(firmware);
+            if (vga && board.peripherals.display() instanceof Display display) {
+                display.addVga(board);
+            }
+            firmware.add(board, bridge, machine, devices.disks().bootOrder(), vga);
         }
         board.parts.add(Parts.AFTER_DEVICES, reset);
         board.parts.add("pci", bridge);
         slots.complete();
         return slots;
+    }
+
+    /** A machine that does not boot has a VGA if it had one. */
+    private boolean hasVga(FirmwareDevices firmware) {
+        if (saved instanceof SavedMachine origin) {
+            try {
+                return origin.hasPart(Display.VGA);
+            } catch (IOException e) {
+                throw origin.unusable(e);
+            }
+        }
+        return incoming == null ? firmware.hasVgaBios() : incoming.parts().contains(Display.VGA);
     }
 
     private void load(AcpiMachine machine, Board board) {

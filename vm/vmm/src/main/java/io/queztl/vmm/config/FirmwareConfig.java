@@ -11,9 +11,19 @@ import org.jspecify.annotations.Nullable;
  * @param keep the file in which the variables persist, created from {@code variables} if it does
  *     not exist; null to discard them with the VM
  * @param debug whether what it prints to its debug port is shown
+ * @param vgaBios the option ROM with which a BIOS drives a VGA; null for a machine without one
  */
 public record FirmwareConfig(
-        Path rom, @Nullable Path variables, @Nullable Path keep, boolean debug) {
+        Path rom,
+        @Nullable Path variables,
+        @Nullable Path keep,
+        boolean debug,
+        @Nullable Path vgaBios) {
+    /** For a machine without a VGA. */
+    public FirmwareConfig(Path rom, @Nullable Path variables, @Nullable Path keep, boolean debug) {
+        this(rom, variables, keep, debug, null);
+    }
+
     /** Checks that there is a flash if the variables are to be persistent. */
     public FirmwareConfig {
         if (keep != null && variables == null) {

@@ -171,6 +171,12 @@ public final class Layout {
     /** 8254 timer (four ports). */
     public static final int PIT_PORT = 0x40;
 
+    /** The first port of a VGA. */
+    public static final int VGA_PORT = 0x3b0;
+
+    /** The window of a VGA's memory, which hides the RAM there. */
+    public static final long VGA_WINDOW = 0xa_0000;
+
     /** 8042 data port. */
     public static final int I8042_DATA_PORT = 0x60;
 
