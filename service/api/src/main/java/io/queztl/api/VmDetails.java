@@ -33,8 +33,13 @@ public record VmDetails(
      * @param uuid that of SMBIOS; null for none
      * @param macs the addresses of its interfaces, in order
      * @param disks those that it really uses, with absolute paths on its node
+     * @param addresses the IP addresses that its qemu-guest-agent reports; null if there are none
      */
-    public record Machine(@Nullable String uuid, List<String> macs, List<DiskConfig> disks) {}
+    public record Machine(
+            @Nullable String uuid,
+            List<String> macs,
+            List<DiskConfig> disks,
+            @Nullable List<String> addresses) {}
 
     /**
      * A failure that Queztl has continued after.

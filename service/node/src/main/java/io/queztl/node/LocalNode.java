@@ -23,6 +23,7 @@ import io.queztl.api.control.VmStream;
 import io.queztl.api.resource.ImageService;
 import io.queztl.api.resource.NetworkService;
 import io.queztl.api.resource.VolumeService;
+import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.Restart;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
@@ -39,6 +40,7 @@ import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmRun;
 import io.queztl.store.vm.VmStore;
+import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.MachineIdentity;
 import java.io.IOException;
 import java.time.Duration;
@@ -500,9 +502,25 @@ public final class LocalNode implements Node {
             return new VmDetails.Machine(
                     Objects.toString(identity.uuid(), null),
                     identity.macs().stream().map(String::valueOf).toList(),
-                    DisksInUse.of(home, vm, spec));
+                    DisksInUse.of(home, vm, spec),
+                    addresses(vm, spec));
         } catch (IOException | CommandException e) {
             Log.debug(LocalNode.class, "the identity and disks of a VM", e);
+            return null;
+        }
+    }
+
+    private @Nullable List<String> addresses(StoredVm vm, VmSpec spec) {
+        if (!(spec.guest() instanceof Guest.Firmware)
+                || spec.devices(AgentConfig.class).isEmpty()
+                || !vm.running()) {
+            return null;
+        }
+        try {
+            List<String> addresses = call(vm.id(), new Operation.Addresses()).addresses();
+            return addresses.isEmpty() ? null : addresses;
+        } catch (CommandException e) {
+            Log.debug(LocalNode.class, "the addresses of a guest", e);
             return null;
         }
     }

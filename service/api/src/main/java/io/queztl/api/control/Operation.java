@@ -280,6 +280,17 @@ public sealed interface Operation<R extends Record> {
      */
     record Attach() implements Plain {}
 
+    /** Asks the guest's qemu-guest-agent for its IP addresses. */
+    record Addresses() implements Operation<AddressList> {
+        @Override
+        public Class<AddressList> result() {
+            return AddressList.class;
+        }
+    }
+
+    /** The addresses that a guest reports; none if it does not. */
+    record AddressList(List<String> addresses) {}
+
     /** Queries the VM's screen. */
     record Display() implements Operation<DisplayState> {
         @Override

@@ -50,6 +50,7 @@ public final class Operations {
         all.put("input", Operation.Input.class);
         all.put("resize", Operation.Resize.class);
         all.put("attach", Operation.Attach.class);
+        all.put("addresses", Operation.Addresses.class);
         all.put("display", Operation.Display.class);
         all.put("screen", Operation.Screen.class);
         all.put("screenshot", Operation.Screenshot.class);

@@ -221,7 +221,7 @@ public final class VmImport implements AutoCloseable {
             vm.lose(
                     "the places of the network cards: a guest that configures them by name needs their new names");
         }
-        return spec.device(DisplayConfig.of(DisplayConfig.Viewer.NONE));
+        return spec.device(DisplayConfig.of(DisplayConfig.Viewer.NONE)).agent();
     }
 
     private void convert(ForeignVm.Disk disk, Path target)

@@ -5,6 +5,7 @@ import io.queztl.api.control.ControlException;
 import io.queztl.api.control.Mirroring.Position;
 import io.queztl.api.control.Operation;
 import io.queztl.base.json.RecordJson;
+import io.queztl.devices.virtio.console.QemuAgent;
 import io.queztl.images.disk.CopyBeforeWrite;
 import io.queztl.images.disk.DiskUnits;
 import io.queztl.images.disk.FrozenImage;
@@ -50,6 +51,7 @@ public final class CheckpointExport {
     private final @Nullable Position stream;
 
     private final @Nullable GuestAgent agent;
+    private final @Nullable QemuAgent qemuAgent;
     private final List<DiskConfig> configs;
     private final List<CopyBeforeWrite> written;
     private final Path folder;
@@ -79,6 +81,7 @@ public final class CheckpointExport {
         stream = journal.position();
         this.machine = machine.migration();
         this.agent = machine.paused() ? null : agent;
+        qemuAgent = machine.paused() ? null : machine.peripherals().qemuAgent();
         this.configs = configs;
         written = IntStream.range(0, configs.size()).mapToObj(this.machine::writtenDisk).toList();
         this.folder = folder;
@@ -119,6 +122,8 @@ public final class CheckpointExport {
             try (GuestFreeze guest = new GuestFreeze()) {
                 if (request.freezeGuest() && agent != null && agent.isReady()) {
                     guest.begin(agent);
+                } else if (request.freezeGuest() && qemuAgent != null && qemuAgent.isRunning()) {
+                    guest.begin(qemuAgent);
                 }
                 if (request.pause()) {
                     freezePaused(guest, connection);

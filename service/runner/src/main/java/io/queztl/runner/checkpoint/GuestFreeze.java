@@ -1,16 +1,19 @@
 package io.queztl.runner.checkpoint;
 
 import io.queztl.api.control.ControlException;
+import io.queztl.devices.virtio.console.QemuAgent;
 import io.queztl.runner.agent.AgentSession;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.runner.agent.GuestProgram;
 import java.io.OutputStream;
+import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps the guest's file systems frozen until it is closed, by {@code agent -f}. That program also
- * thaws them by itself after ten seconds, so a guest never stays frozen.
+ * thaws them by itself after ten seconds, so a guest never stays frozen. A guest without Queztl's
+ * agent may have QEMU's.
  */
 final class GuestFreeze implements AutoCloseable {
     private static final GuestProgram PROGRAM =
@@ -23,6 +26,13 @@ final class GuestFreeze implements AutoCloseable {
 
     private volatile boolean confirmed;
     private @Nullable AgentSession session;
+    private @Nullable QemuAgent other;
+
+    /** Like {@link #begin(GuestAgent)}. */
+    void begin(QemuAgent agent) throws InterruptedException {
+        other = agent;
+        confirmed = agent.freeze(Duration.ofMillis(FLUSH_MILLIS));
+    }
 
     /** Returns once the guest is frozen, or has failed to freeze. */
     void begin(GuestAgent agent) throws ControlException, InterruptedException {
@@ -45,11 +55,14 @@ final class GuestFreeze implements AutoCloseable {
     }
 
     boolean isFrozen() {
-        return confirmed && session != null && !session.isFinished();
+        return confirmed && (session == null || !session.isFinished());
     }
 
     @Override
     public void close() {
+        if (other != null) {
+            other.thaw();
+        }
         try (AgentSession started = session) {
             if (started != null) {
                 started.endInput();

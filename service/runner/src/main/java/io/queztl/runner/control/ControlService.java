@@ -110,6 +110,9 @@ public final class ControlService implements ControlServer.Handler {
             case Operation.Traffic _ -> {
                 return reports.traffic();
             }
+            case Operation.Addresses _ -> {
+                return reports.addresses();
+            }
             case Operation.Nodes nodes -> {
                 return reports.nodes(nodes.millis());
             }

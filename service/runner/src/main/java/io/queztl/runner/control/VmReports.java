@@ -118,4 +118,8 @@ final class VmReports {
                                         each.traffic().counts()))
                         .toList());
     }
+
+    Operation.AddressList addresses() throws InterruptedException {
+        return GuestAddresses.of(machine);
+    }
 }

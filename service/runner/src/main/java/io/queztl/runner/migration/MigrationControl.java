@@ -130,6 +130,7 @@ public final class MigrationControl implements ControlServer.Handler {
         return switch (operation) {
             case Operation.Info _, Operation.Statistics _, Operation.Traffic _, Operation.Begun _ ->
                     true;
+            case Operation.Addresses _ -> true;
             // A viewer stays for as long as it likes, and must not hold up a migration.
             case Operation.Display _, Operation.Screen _, Operation.Screenshot _ -> true;
             // A migration that has begun meanwhile must not leave the VM paused.

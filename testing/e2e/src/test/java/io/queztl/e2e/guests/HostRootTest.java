@@ -23,6 +23,13 @@ class HostRootTest extends OwnFoldersFixture {
         Path boot = Files.createDirectories(tree.resolve("arch/x86/boot"));
         Files.copy(stock.kernel(), boot.resolve("bzImage"));
         Tool.run("cp", "-r", stock.modules().toString(), tree + "/drivers");
+        // The index names no files for a driver that is built in.
+        Files.write(
+                tree.resolve("modules.builtin"),
+                Files.readAllLines(stock.modules().resolve("load.properties")).stream()
+                        .filter(line -> line.endsWith("="))
+                        .map(line -> "kernel/" + line.replace("=", ".ko"))
+                        .toList());
         Files.writeString(
                 tree.resolve("test.sh"), "uname -r; echo $BASH; : >/tmp/f; : >f || exit 3");
 

@@ -32,6 +32,7 @@ import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.layout.Layout;
 import io.queztl.vmm.snapshot.MachineState;
+import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -189,6 +190,24 @@ final class Board {
         ports.add(Layout.PIC_MASTER_PORT, 2, pic.master());
         ports.add(Layout.PIC_SLAVE_PORT, 2, pic.slave());
         ports.add(Layout.PIC_ELCR_PORT, 2, pic.edgeLevel());
+    }
+
+    /**
+     * Whether the machine gets a part that those of 0.5.0 lack. One that does not boot has it if it
+     * had it.
+     *
+     * @param saved what the machine is restored from, or null
+     * @param atBoot whether a machine that boots gets it
+     */
+    boolean keeps(String part, @Nullable SavedMachine saved, boolean atBoot) {
+        if (saved == null) {
+            return incoming == null ? atBoot : incoming.parts().contains(part);
+        }
+        try {
+            return saved.hasPart(part);
+        } catch (IOException e) {
+            throw saved.unusable(e);
+        }
     }
 
     /** Gives the other nodes of a distributed VM their shares of what was loaded into RAM. */

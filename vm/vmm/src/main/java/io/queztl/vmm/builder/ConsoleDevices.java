@@ -3,21 +3,26 @@ package io.queztl.vmm.builder;
 import io.queztl.devices.legacy.OutputBuffer;
 import io.queztl.devices.virtio.console.ConsolePort;
 import io.queztl.devices.virtio.console.PortSocket;
+import io.queztl.devices.virtio.console.QemuAgent;
 import io.queztl.devices.virtio.console.VirtioConsole;
 import io.queztl.linux.Reasons;
 import io.queztl.vmm.config.PortConfig;
 import io.queztl.vmm.config.VmException;
+import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** Makes the VirtIO terminal and the device that all named ports belong to. */
 final class ConsoleDevices {
     /** The port that the guest's agent looks for. */
     private static final String AGENT = "io.queztl.agent";
+
+    private static final String QEMU_AGENT = "qemu-agent";
 
     private final Board board;
     private final PciSlots slots;
@@ -43,8 +48,13 @@ final class ConsoleDevices {
         plug(new VirtioConsole("console", board.memory, List.of(port)));
     }
 
-    /** Adds the port of the guest's agent. */
-    void addAgent() {
+    /**
+     * Adds the port of the guest's agent, and for a guest that firmware boots that of
+     * qemu-guest-agent.
+     *
+     * @param saved what the machine is restored from, or null
+     */
+    void addAgent(@Nullable SavedMachine saved) {
         if (board.peripherals.agent() != null) {
             throw new VmException(
                     VmException.Code.CONFIGURATION,
@@ -52,7 +62,17 @@ final class ConsoleDevices {
         }
         ConsolePort port = ConsolePort.named(AGENT);
         board.peripherals.agent(port);
-        plug(new VirtioConsole("agent", board.memory, List.of(port)));
+        boolean wanted =
+                board.config.firmware() != null
+                        && board.config.devices(PortConfig.class).stream()
+                                .noneMatch(own -> own.name().equals(QemuAgent.PORT));
+        if (!wanted || !board.keeps(QEMU_AGENT, saved, true)) {
+            plug(new VirtioConsole("agent", board.memory, List.of(port)));
+            return;
+        }
+        QemuAgent other = new QemuAgent();
+        plug(new VirtioConsole("agent", board.memory, List.of(port, other.port())));
+        board.peripherals.qemuAgent(board.parts.add(QEMU_AGENT, other));
     }
 
     private void plug(VirtioConsole device) {

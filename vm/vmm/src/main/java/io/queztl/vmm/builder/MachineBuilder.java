@@ -306,7 +306,7 @@ public final class MachineBuilder {
             board.mmio.add(Layout.ECAM, PciHostBridge.ECAM_WINDOW, bridge.ecam());
             slots.assignAddresses();
         } else {
-            boolean vga = hasVga(firmware);
+            boolean vga = board.keeps(Display.VGA, saved, firmware.hasVgaBios());
             if (vga && board.peripherals.display() instanceof Display display) {
                 display.addVga(board);
             }
@@ -316,18 +316,6 @@ public final class MachineBuilder {
         board.parts.add("pci", bridge);
         slots.complete();
         return slots;
-    }
-
-    /** A machine that does not boot has a VGA if it had one. */
-    private boolean hasVga(FirmwareDevices firmware) {
-        if (saved instanceof SavedMachine origin) {
-            try {
-                return origin.hasPart(Display.VGA);
-            } catch (IOException e) {
-                throw origin.unusable(e);
-            }
-        }
-        return incoming == null ? firmware.hasVgaBios() : incoming.parts().contains(Display.VGA);
     }
 
     private void load(AcpiMachine machine, Board board) {

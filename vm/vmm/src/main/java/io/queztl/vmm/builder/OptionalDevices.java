@@ -94,7 +94,7 @@ final class OptionalDevices {
                 case NetConfig net -> networks.add(net);
                 case ConsoleConfig terminal -> consoles.addTerminal(console);
                 case PortConfig port -> consoles.note(port);
-                case AgentConfig agent -> consoles.addAgent();
+                case AgentConfig agent -> consoles.addAgent(saved);
                 case ShareConfig share -> SharedFolders.add(share, saved, board, slots);
                 case VsockConfig vsock -> addSockets(vsock.cid(), vsock.socket());
                 case VfioConfig host -> assigned.add(host);

@@ -2,6 +2,7 @@ package io.queztl.vmm.builder;
 
 import io.queztl.devices.legacy.OutputBuffer;
 import io.queztl.devices.virtio.console.ConsolePort;
+import io.queztl.devices.virtio.console.QemuAgent;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
@@ -17,6 +18,7 @@ public final class Peripherals {
     private final DiskWatch disks = new DiskWatch();
     private @Nullable ConsolePort agent;
 
+    private @Nullable QemuAgent qemuAgent;
     private @Nullable Display display;
 
     Peripherals() {}
@@ -72,6 +74,15 @@ public final class Peripherals {
 
     void agent(ConsolePort port) {
         agent = port;
+    }
+
+    void qemuAgent(QemuAgent end) {
+        qemuAgent = end;
+    }
+
+    /** The host's end of qemu-guest-agent, or null if the VM has no port for it. */
+    public @Nullable QemuAgent qemuAgent() {
+        return qemuAgent;
     }
 
     void display(Display devices) {

@@ -4,6 +4,7 @@ import io.queztl.devices.legacy.OutputBuffer;
 import io.queztl.devices.legacy.Serial;
 import io.queztl.devices.virtio.VirtioDevice;
 import io.queztl.devices.virtio.block.VirtioBlock;
+import io.queztl.devices.virtio.console.QemuAgent;
 import io.queztl.images.disk.DiskMirror;
 import io.queztl.images.disk.MirroredImage;
 import io.queztl.images.disk.NoRoomException;
@@ -537,12 +538,15 @@ public final class VirtualMachine implements AutoCloseable {
     }
 
     /**
-     * Presses the power button: a guest that listens switches itself off.
+     * Presses the power button: a guest that listens switches itself off. Its qemu-guest-agent is
+     * asked too, since a desktop may only show a dialog.
      *
-     * @return false if the guest has no driver for it
+     * @return false if the guest has neither a driver for the button nor that agent
      */
     public boolean powerButton() {
-        return powerButton.getAsBoolean();
+        boolean asked =
+                board.peripherals.qemuAgent() instanceof QemuAgent agent && agent.shutDown();
+        return powerButton.getAsBoolean() || asked;
     }
 
     /** Ends the VM as if its plug was pulled; returns at once. */
