@@ -402,7 +402,9 @@ public final class RunCommand implements Callable<Integer> {
 
     private VmDefinition fromOptions() {
         if (kernel != null && Files.isRegularFile(kernel.resolve(TREE_KERNEL))) {
-            kernelModules = Objects.requireNonNullElse(kernelModules, kernel);
+            if (kernelModules == null && initrd == null && !hasOwnSystem()) {
+                kernelModules = kernel;
+            }
             kernel = kernel.resolve(TREE_KERNEL);
         } else if (kernel != null && Files.isRegularFile(kernel.resolve("Kbuild"))) {
             throw CommandException.usage(
