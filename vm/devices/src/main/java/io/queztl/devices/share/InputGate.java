@@ -21,8 +21,8 @@ public final class InputGate {
          * Whether it is done for the changes that were noticed up to a time of {@link
          * System#nanoTime}; if not, it begins.
          *
-         * @param patience for how many nanoseconds the guest may make no progress before it counts
-         *     as done
+         * @param patience for how many nanoseconds an idle guest may make no progress before it
+         *     counts as done; one that {@link #isGuestWorking} has {@link #MOST_PATIENCE_NANOS}
          */
         boolean isDone(long time, long patience);
     }
@@ -30,11 +30,11 @@ public final class InputGate {
     /** The longest wait, for a guest whose clock is paused or slowed. */
     private static final long LIMIT_NANOS = 400_000_000;
 
-    /** How long input waits for a refresh that makes no progress. */
+    /** How long input waits for a refresh that makes no progress in an idle guest. */
     private static final long PATIENCE_NANOS = 2_000_000_000;
 
     /** Longer than Linux takes to write a dirty page back by itself. */
-    private static final long PATIENCE_FOR_STORES_NANOS = 60_000_000_000L;
+    public static final long MOST_PATIENCE_NANOS = 60_000_000_000L;
 
     private static final long STEP_NANOS = 5_000_000;
 
@@ -45,9 +45,20 @@ public final class InputGate {
     private final List<BooleanSupplier> stores = new CopyOnWriteArrayList<>();
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private final AtomicLong closedUntil = new AtomicLong();
+    private volatile BooleanSupplier working = () -> false;
 
     public InputGate(Clock clock) {
         this.clock = clock;
+    }
+
+    /** Sets the source of {@link #isGuestWorking}; it must not wait. */
+    public void watch(BooleanSupplier vcpus) {
+        working = vcpus;
+    }
+
+    /** Whether a vCPU runs or waits for the host's CPU, so that a refresh may only be slow. */
+    public boolean isGuestWorking() {
+        return working.getAsBoolean();
     }
 
     /** The guest's time in nanoseconds. */
@@ -95,7 +106,7 @@ public final class InputGate {
 
     /** Whether the write-backs that were requested up to a time are done. */
     public boolean isWrittenBack(long time) {
-        return isRefreshed(time, hasStores() ? PATIENCE_FOR_STORES_NANOS : PATIENCE_NANOS);
+        return isRefreshed(time, hasStores() ? MOST_PATIENCE_NANOS : PATIENCE_NANOS);
     }
 
     /**

@@ -66,6 +66,7 @@ public final class VcpuThread {
     private final ConcurrentLinkedQueue<Command> commands = new ConcurrentLinkedQueue<>();
     private volatile State state = State.PAUSED;
     private volatile boolean started;
+    private volatile boolean parked;
     private @Nullable Consumer<Vcpu> tracer;
 
     /**
@@ -255,6 +256,11 @@ public final class VcpuThread {
         }
     }
 
+    /** Whether it runs guest code, or would if the host gave it a CPU. Any thread may call. */
+    public boolean isWorking() {
+        return state == State.RUNNING && !parked;
+    }
+
     private void handle(VcpuExit exit) {
         switch (exit) {
             case VcpuExit.Kicked k -> {}
@@ -264,7 +270,9 @@ public final class VcpuThread {
                     if (System.nanoTime() - start < HALT_POLL_NANOS) {
                         Thread.onSpinWait();
                     } else {
+                        parked = true;
                         LockSupport.park(this);
+                        parked = false;
                     }
                 }
             }

@@ -13,6 +13,9 @@ import java.util.SequencedSet;
 final class OutdatedFiles implements InputGate.Refresh {
     private static final int MANY_RECALLS = 128;
 
+    /** After a longer gap between two checks, the host may have stopped this whole process. */
+    private static final long LONGEST_STEP_NANOS = 250_000_000;
+
     private final InputGate gate;
     private final Runnable wake;
     private final SequencedSet<Integer> waiting = new LinkedHashSet<>();
@@ -29,6 +32,9 @@ final class OutdatedFiles implements InputGate.Refresh {
     private boolean hasAgent;
     private boolean awaited;
     private long awaitedSince;
+
+    /** How long the guest has been idle since then, and when that was last counted. */
+    private long idleNanos, countedAt;
 
     /**
      * @param wake runs when a round is requested; it must not wait
@@ -148,7 +154,11 @@ final class OutdatedFiles implements InputGate.Refresh {
         if (!awaited) {
             awaited = true;
             awaitedSince = now;
+            idleNanos = 0;
+        } else if (!gate.isGuestWorking()) {
+            idleNanos += Math.min(now - countedAt, LONGEST_STEP_NANOS);
         }
-        return now - awaitedSince > patience;
+        countedAt = now;
+        return idleNanos > patience || now - awaitedSince > InputGate.MOST_PATIENCE_NANOS;
     }
 }

@@ -6,6 +6,7 @@ import static io.queztl.devices.virtio.fs.FuseLayout.*;
 import static java.nio.file.StandardOpenOption.APPEND;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.devices.share.InputGate;
 import io.queztl.linux.FileLocks;
 import io.queztl.linux.HostFolder.Entry;
 import io.queztl.linux.HostFolder.OpenFile;
@@ -14,6 +15,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.BeforeEach;
@@ -86,6 +88,22 @@ class FuseRefreshTest extends FuseFixture {
         assertThat(admitsInput()).isFalse();
         agentWaits();
         assertThat(admitsInput()).isTrue();
+    }
+
+    @Test
+    void agentWithoutProgress_isGivenUpOnlyInAnIdleGuest() {
+        OutdatedFiles files = new OutdatedFiles(gate, () -> {});
+        files.setAgent(true);
+        files.add(1);
+        long patience = 1;
+        gate.watch(() -> true);
+        for (int check = 0; check < 1000; check++) {
+            assertThat(files.isDone(System.nanoTime(), patience)).isFalse();
+        }
+        gate.watch(() -> false);
+        Awaitility.await("the end of the wait")
+                .atMost(Duration.ofNanos(InputGate.MOST_PATIENCE_NANOS / 2))
+                .until(() -> files.isDone(System.nanoTime(), patience));
     }
 
     @Test
