@@ -293,13 +293,13 @@ public final class NativeCpu implements AutoCloseable {
         boolean sensitive = access == HostAbi.EXECUTE && (rights & ShadowSpace.SENSITIVE) != 0;
         // If nothing had to be mapped, the fault has another reason, and would come again.
         boolean mapped = (rights & access) != 0 && process.hasOrders();
-        predictor.ran(
-                start,
-                nanos,
-                orders,
-                process.time.count(),
-                wasPolled,
-                access == HostAbi.EXECUTE && !sensitive);
+        // Code in a page that only the sandbox cannot have, such as a global one under Xen, ends
+        // a stretch with each instruction. It is not new to the translator.
+        boolean newCode =
+                access == HostAbi.EXECUTE
+                        && !sensitive
+                        && (rights != 0 || c.mem.probe(address) == -1);
+        predictor.ran(start, nanos, orders, process.time.count(), wasPolled, newCode);
         decide();
         if (mapped) {
             c.counters.nativeMisses++;
