@@ -17,6 +17,7 @@ import io.queztl.docker.image.StoredImages;
 import io.queztl.guests.oci.Account;
 import io.queztl.guests.oci.BuildDisks;
 import io.queztl.guests.oci.DiskFolder;
+import io.queztl.guests.oci.DiskSpace;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.oci.RootDisk;
 import io.queztl.store.vm.PendingFiles;
@@ -65,6 +66,12 @@ public final class BuildVm {
 
     /** The status of {@code end_step} if a step has left something in the guest. */
     private static final int SPENT = 10;
+
+    /**
+     * How long a step waits for space on the host before it fails. With 0, the guest would get I/O
+     * errors, which a step may ignore.
+     */
+    private static final long FULL_DISK_SECONDS = 3;
 
     private static final Account ROOT = new Account(0, 0, List.of(), "/root");
 
@@ -121,7 +128,7 @@ public final class BuildVm {
                 containers.create(
                         plain(Path.of(disk.location())),
                         new JsonObject(body),
-                        devices,
+                        spec -> devices.forEach(spec.patience(FULL_DISK_SECONDS)::device),
                         folder -> {
                             RootDisk.over(Path.of(disk.location()), disk.format(), folder);
                             ImageStore.writeDefaultMetadata(folder);
@@ -172,6 +179,7 @@ public final class BuildVm {
             status = call("run_step " + script.length, out, err);
         }
         if (status != 0) {
+            requireSpace();
             throw new DockerException(
                     DockerException.FAILED,
                     "The command '%s' returned a non-zero code: %d"
@@ -259,6 +267,7 @@ public final class BuildVm {
         try {
             return task.get();
         } catch (ExecutionException e) {
+            requireSpace();
             if (e.getCause() instanceof IOException failure) {
                 throw failure;
             }
@@ -268,6 +277,17 @@ public final class BuildVm {
                             + Objects.requireNonNullElse(e.getCause(), e).getMessage());
         } finally {
             task.cancel(true);
+        }
+    }
+
+    /** Blames a step's failure on the host's disk, if that is full. */
+    private void requireSpace() throws DockerException {
+        Path folder = container.vm().folder();
+        if (DiskSpace.isFull(folder)) {
+            throw new DockerException(
+                    DockerException.FAILED,
+                    "the host's disk is full; free some space in %s, and build again."
+                            .formatted(folder.getParent()));
         }
     }
 

@@ -32,7 +32,6 @@ import io.queztl.store.pool.PoolKey;
 import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
-import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Path;
@@ -260,7 +259,7 @@ public final class Containers implements ImageUse {
                 name,
                 image,
                 body,
-                List.of(),
+                _ -> {},
                 warnings,
                 folder -> {
                     // The image may be deleted before the first start.
@@ -273,10 +272,10 @@ public final class Containers implements ImageUse {
     /**
      * Creates a container with any free name, and with a disk that is not the image's.
      *
-     * @param more further disks of its VM
+     * @param more changes its VM
      */
     public Container create(
-            StoredImages.Stored image, JsonObject body, List<DiskConfig> more, Disk disk)
+            StoredImages.Stored image, JsonObject body, Consumer<VmSpecBuilder> more, Disk disk)
             throws DockerException, IOException {
         return create("", image, body, more, warning -> {}, disk);
     }
@@ -285,7 +284,7 @@ public final class Containers implements ImageUse {
             String name,
             StoredImages.Stored image,
             JsonObject body,
-            List<DiskConfig> more,
+            Consumer<VmSpecBuilder> more,
             Consumer<String> warnings,
             Disk disk)
             throws DockerException, IOException {
@@ -313,7 +312,7 @@ public final class Containers implements ImageUse {
                     request.definition(id, volumes, engineSocket, defaults)
                             .named(name.isEmpty() ? null : name);
             VmSpecBuilder spec = definition.spec().toBuilder();
-            more.forEach(spec::device);
+            more.accept(spec);
             vm =
                     node.create(
                             definition.withSpec(sized(spec.build(), body, image, defaults)),

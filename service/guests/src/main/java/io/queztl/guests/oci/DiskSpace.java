@@ -90,6 +90,11 @@ public final class DiskSpace {
                 return true;
             }
         }
-        return failure instanceof IOException && free(folder) < FULL_BELOW_BYTES;
+        return failure instanceof IOException && isFull(folder);
+    }
+
+    /** Whether even the reserved space of a folder's disk is used. */
+    public static boolean isFull(Path folder) {
+        return free(folder) < FULL_BELOW_BYTES;
     }
 }
