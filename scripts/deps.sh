@@ -96,7 +96,6 @@ rest bindfs bindfs
 rest systemd-analyze systemd
 long zsh zsh
 long fish fish
-long npm npm
 long dockerd docker.io
 long containerd containerd
 long /usr/lib/cni/bridge containernetworking-plugins
@@ -228,13 +227,14 @@ if [[ $groups == *' docs '* ]] && ! has mkdocs && ! has apt-get; then
     PATH=$PATH:$PWD/target/mkdocs/bin
 fi
 if [[ $groups == *' rest '* ]]; then
-    # Debian 12 has no Kubernetes servers, no buildx, no current Compose or Docker client, and no rclone that serves S3.
+    # Debian 12 has no Kubernetes servers, no buildx, no current Compose, Docker client or Node.js, and no rclone that serves S3.
     {
         has kube-apiserver || install_from_conda kubernetes kube-apiserver \
             etcd kubernetes-helm kubernetes-client=1.34 kubernetes-server=1.34
         install_from_conda docker-plugins docker-buildx docker-buildx docker-compose
         install_from_conda docker-cli docker 'docker-cli>=29'
         install_from_conda s3-server rclone 'rclone>=1.65'
+        [[ $(node --version 2>/dev/null) =~ ^v(2[6-9]|[3-9][0-9])\. ]] || install_from_conda nodejs node 'nodejs>=26'
     } &
     trap wait EXIT
 fi

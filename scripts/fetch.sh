@@ -1,5 +1,5 @@
 #!/bin/sh
-# 'fetch.sh jdk' and 'fetch.sh maven' download that tool into the user's cache, without root: with apt,
+# 'fetch.sh jdk' and 'fetch.sh maven' download that tool into the user's cache, without root: a JDK with apt,
 # else with conda, else as its maker's archive. docs/reference/variables.md has the settings.
 #
 # Each run works in a folder of its own. Its last step creates the link by which others find the tool,
@@ -39,14 +39,14 @@ describe_jdk() {
 }
 
 describe_maven() {
-    title=Maven name=maven setting=QUEZTL_MAVEN
+    title=Maven name=maven-3.10 setting=QUEZTL_MAVEN
     mirror=${QUEZTL_MAVEN_MIRROR:-} own_checksum=${QUEZTL_MAVEN_SHA256:-}
-    by_hand="install Maven 3.8 or newer"
-    apt_package=maven apt_parts='lib.*-java' apt_home=usr/share/maven
-    conda_package='maven>=3.8,<4' conda_option=--no-deps conda_home=opt/maven conda_megabytes=9
-    checksum=80ffca22aed9e8b9713a232f3394fd81d7f20322df75efdb2b047dbd3e3a23bb
-    site=https://archive.apache.org/dist/maven/maven-3/3.9.16/binaries
-    archive=apache-maven-3.9.16-bin.tar.gz megabytes=9
+    by_hand="install Maven 3.10 or newer"
+    apt_package= # Debian's and Ubuntu's are too old.
+    conda_package='maven>=3.10,<4' conda_option=--no-deps conda_home=opt/maven conda_megabytes=9
+    checksum=b1700e1b386c37af31b844749c33b478b7074646af6bd7f399eede47538176a1
+    site=https://archive.apache.org/dist/maven/maven-3/3.10.3/binaries
+    archive=apache-maven-3.10.3-bin.tar.gz megabytes=9
 }
 
 has() { command -v "$1" >/dev/null 2>&1; }
@@ -107,8 +107,8 @@ start_afresh() {
 # Checks that the tool in the folder $1 runs here, and sets home to that folder.
 accept() {
     home=$1
-    if [ "$name" = maven ]; then
-        reason="it is not a Maven 3.8 or newer that runs on $JAVA_HOME"
+    if [ "$title" = Maven ]; then
+        reason="it is not a Maven 3.10 or newer that runs on $JAVA_HOME"
         maven_fits "$home/bin/mvn"
     else
         step 300 "$home/bin/java" -XX:TieredStopAtLevel=1 "$scripts/HostCertificates.java" || return 1
@@ -206,7 +206,7 @@ from_archive() {
 }
 
 is_complete() {
-    if [ "$name" = maven ]; then [ -x "$link/bin/mvn" ]; else jdk_fits "$link" javac; fi
+    if [ "$title" = Maven ]; then [ -x "$link/bin/mvn" ]; else jdk_fits "$link" javac; fi
 }
 
 # Waits for a run that downloads the same tool. Without flock both download, and the first link stays.
@@ -268,7 +268,7 @@ trap 'exit 143' TERM
 say "this host has no suitable $title; getting one into $tool_cache (QUEZTL_FETCH_TOOLS=off forbids this)."
 sources=
 if [ -z "$mirror$own_checksum" ]; then
-    if has apt-get && has dpkg-deb; then sources=apt; fi
+    if [ -n "$apt_package" ] && has apt-get && has dpkg-deb; then sources=apt; fi
     for program in micromamba mamba conda; do
         if has $program; then sources="$sources $program" && break; fi
     done

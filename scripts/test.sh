@@ -168,6 +168,7 @@ find_jdk
 } </dev/null &
 installed=true
 scripts/deps.sh "$packages" || installed=false
+[ ! -d target/nodejs/bin ] || PATH=$PWD/target/nodejs/bin:$PATH
 wait $!
 $installed || [ "${CI:-}" != true ]
 

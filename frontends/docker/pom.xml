@@ -18,7 +18,7 @@
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-ratis</artifactId></dependency>
     <dependency><groupId>org.apache.commons</groupId><artifactId>commons-compress</artifactId></dependency>
     <dependency>
-      <groupId>org.apache.sshd</groupId><artifactId>sshd-osgi</artifactId><version>2.20.1</version>
+      <groupId>org.apache.sshd</groupId><artifactId>sshd-osgi</artifactId><version>2.21.0</version>
       <!-- It needs SLF4J only, which comes with Jetty. -->
       <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
     </dependency>

@@ -14,7 +14,7 @@
     <plugins>
       <plugin>
         <!-- Writes the version into BuildStamp. -->
-        <groupId>org.codehaus.mojo</groupId><artifactId>templating-maven-plugin</artifactId><version>3.0.0</version>
+        <groupId>org.codehaus.mojo</groupId><artifactId>templating-maven-plugin</artifactId><version>3.2.0</version>
         <executions><execution><goals><goal>filter-sources</goal></goals></execution></executions>
       </plugin>
     </plugins>

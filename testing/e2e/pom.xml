@@ -10,7 +10,7 @@
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-daemon</artifactId><scope>test</scope></dependency>
     <dependency>
       <!-- Holds the API's answers to its contract. -->
-      <groupId>com.networknt</groupId><artifactId>json-schema-validator</artifactId><version>3.0.0</version><scope>test</scope>
+      <groupId>com.networknt</groupId><artifactId>json-schema-validator</artifactId><version>3.0.9</version><scope>test</scope>
       <exclusions><exclusion><groupId>tools.jackson.dataformat</groupId><artifactId>jackson-dataformat-yaml</artifactId></exclusion></exclusions>
     </dependency>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-hotspot</artifactId><version>${project.version}</version><scope>test</scope></dependency>

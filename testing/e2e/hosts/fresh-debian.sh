@@ -5,7 +5,7 @@
 #                                         fills ROOT.mirror with this host's JDK and Apache's Maven
 #   fresh-debian.sh enter ROOT [COMMAND]  runs a command or a shell in it as root
 #
-# Inside, /srv/queztl.bundle is this checkout's HEAD for 'git clone', and MIRROR is the URL of ROOT.mirror
+# Inside, /srv/queztl.bundle is this checkout's HEAD for 'git clone', and QUEZTL_MAVEN_MIRROR is the URL of ROOT.mirror
 # on loopback. QUEZTL_JDK_MIRROR and QUEZTL_JDK_SHA256 name the JDK there. /srv/checkout and /srv/jdk are this
 # checkout with its build and this host's JDK, both read-only. No mount or process outlives 'enter'.
 set -euo pipefail
@@ -44,7 +44,7 @@ enter() {
     done
     # Not chroot, in which Linux refuses user namespaces. The shell stays, as the init process.
     # shellcheck disable=SC2016
-    env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root "TERM=${TERM:-dumb}" "MIRROR=$url" \
+    env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root "TERM=${TERM:-dumb}" "QUEZTL_MAVEN_MIRROR=$url" \
         "QUEZTL_JDK_MIRROR=$url/jdk.tar.gz" "QUEZTL_JDK_SHA256=$(sha256sum <"$mirror/jdk.tar.gz" | cut -c 1-64)" \
         unshare --mount --pid --fork --kill-child bash -ec '
             mount --bind "$0" "$0"

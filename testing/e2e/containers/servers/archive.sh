@@ -6,7 +6,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 chmod 755 "$work"
 
-"$here/../../../../mvnw" -q -f "$here/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.9.0:copy-dependencies \
+"$here/../../../../mvnw" -q -f "$here/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies \
     -DoutputDirectory="$work/opt/kafka" -DmarkersDirectory="$work/markers"
 micromamba create -q -y --always-copy -p "$work/opt/mongodb" --override-channels -c conda-forge mongodb pymongo
 # The packages' own scripts make a database, which the containers are to make when they start.

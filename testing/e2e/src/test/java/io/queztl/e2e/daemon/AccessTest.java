@@ -389,7 +389,7 @@ class AccessTest {
 
     @Test
     void generatedClient_createsAVmAndCopiesAFile() throws Exception {
-        Path project = Npm.project(folder, "swagger-typescript-api@13.0.23");
+        Path project = Npm.project(folder, "swagger-typescript-api@13.15.0");
         Files.writeString(
                 project.resolve("openapi.json"), owner.done("GET", "/openapi.json").toString());
         Files.copy(Path.of("node/generated-client.mjs"), project.resolve("test.mjs"));

@@ -23,16 +23,15 @@ class FreshDebianTest {
     @TempDir private Path folder = Path.of("");
 
     @Test
-    void debian12_getsTheJdkFromAMirrorAndMavenFromApt() throws Exception {
+    void debian12_getsBothToolsFromAMirror() throws Exception {
         assertThat(firstRun("bookworm", "true"))
                 .contains("downloading JDK 25 from http://127.0.0.1:")
-                .containsPattern("downloading maven and its parts \\(\\d+ MB\\) with apt");
+                .contains("downloading Maven (about 9 MB) from http://127.0.0.1:");
     }
 
     @Test
     void debian13_getsTheJdkFromAptAndThePinnedMavenFromAMirror() throws Exception {
-        String settings =
-                "unset QUEZTL_JDK_MIRROR QUEZTL_JDK_SHA256; export QUEZTL_MAVEN_MIRROR=$MIRROR";
+        String settings = "unset QUEZTL_JDK_MIRROR QUEZTL_JDK_SHA256";
         assertThat(firstRun("trixie", settings))
                 .containsPattern("downloading openjdk-25-jdk-headless .* with apt")
                 .contains("downloading Maven (about 9 MB) from http://127.0.0.1:");

@@ -40,7 +40,7 @@ class ToolDownloadTest {
             """
             #!/bin/sh
             case $* in
-                *classworlds*) echo Apache Maven 3.6.3 ;;
+                *classworlds*) echo Apache Maven 3.9.16 ;;
                 *io.queztl.cli*) echo Queztl runs ;;
             esac
             """;
@@ -51,7 +51,7 @@ class ToolDownloadTest {
             case $1 in -Dqueztl.version=*) shift ;; esac
             case $* in
                 *package*) echo the reason; exit 1 ;;
-                *) echo "Apache Maven 3.9.0 $*" ;;
+                *) echo "Apache Maven 3.10.0 $*" ;;
             esac
             """;
 
@@ -110,9 +110,9 @@ class ToolDownloadTest {
                         "verified the SHA-256",
                         "downloading Maven from " + mirror.url() + "/maven.tar.gz",
                         "verified the SHA-256")
-                .endsWith("Apache Maven 3.9.0 verify\n");
+                .endsWith("Apache Maven 3.10.0 verify\n");
         environment.put("QUEZTL_FETCH_TOOLS", "off");
-        assertThat(start("mvnw", "test").ends(0)).isEqualTo("Apache Maven 3.9.0 test\n");
+        assertThat(start("mvnw", "test").ends(0)).isEqualTo("Apache Maven 3.10.0 test\n");
         assertThat(mirror.requests).containsExactly("jdk.tar.gz", "maven.tar.gz");
         assertBothToolsAndNothingElse();
     }
@@ -148,11 +148,11 @@ class ToolDownloadTest {
         Prerequisites.require(Files.exists(Tool.find("busybox")), "busybox is not installed");
         shell("rm bin/*; for name in $(busybox --list); do ln -s /bin/busybox bin/$name; done");
         shell("sed -i \"1s|.*|#!$PWD/bin/sh|\" checkout/scripts/fetch.sh");
-        assertThat(start("mvnw", "verify").ends(0)).endsWith("Apache Maven 3.9.0 verify\n");
+        assertThat(start("mvnw", "verify").ends(0)).endsWith("Apache Maven 3.10.0 verify\n");
     }
 
     @Test
-    void hostWithApt_usesItsPackage_andTriesTheArchiveIfItHasNone() throws Exception {
+    void hostWithApt_usesItsJdk_andTriesTheArchiveForMaven() throws Exception {
         install("apt-get", "apt-cache", "dpkg-deb", "find");
         // Without a mirror, only the absence of curl keeps the test from the makers' servers.
         Files.delete(folder.resolve("bin/curl"));
@@ -177,7 +177,6 @@ class ToolDownloadTest {
                 .containsSubsequence(
                         "with apt from " + mirror.url(),
                         "JDK 999 is in",
-                        "apt did not deliver Maven",
                         "neither curl nor wget is installed");
         assertThat(tools.resolve("jdk-999/release")).content().contains("999.0.1");
     }
@@ -224,7 +223,7 @@ class ToolDownloadTest {
         assertThat(failure()).contains("set it to on or off");
         environment.put("QUEZTL_FETCH_TOOLS", "off");
         environment.put("JAVA_HOME", folder.resolve("packed/jdk").toString());
-        assertThat(start("queztl", "run").ends(125)).contains("install Maven 3.8 or newer");
+        assertThat(start("queztl", "run").ends(125)).contains("install Maven 3.10 or newer");
         assertThat(mirror.requests).isEmpty();
     }
 

@@ -19,8 +19,7 @@ import org.junit.jupiter.api.Timeout;
 @LongTest
 @Timeout(1800)
 class DevContainersTest extends DockerFixture {
-    /** A release that Debian 12's Node.js runs. */
-    private static final String RELEASE = "@devcontainers/cli@0.80.0";
+    private static final String RELEASE = "@devcontainers/cli@0.93.0";
 
     private Path program = Path.of("");
     private Path workspace = Path.of("");

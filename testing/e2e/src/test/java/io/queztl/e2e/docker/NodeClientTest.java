@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.e2e.support.Tool;
 import io.queztl.testkit.LongTest;
-import io.queztl.testkit.Prerequisites;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
@@ -17,13 +16,6 @@ import org.junit.jupiter.api.Timeout;
 @LongTest
 @Timeout(3600)
 class NodeClientTest extends DockerFixture {
-
-    /** The current one, or the last that Debian 12's Node.js runs. */
-    private static String release() throws Exception {
-        int node = Integer.parseInt(Tool.run("node", "--version").split("[v.]")[1]);
-        return "testcontainers@" + (node >= 22 ? "12.2.2" : "10.28.0");
-    }
-
     private String run(String release, String file) throws Exception {
         Path project = Npm.project(folder, release);
         Files.copy(Path.of("node", file), project.resolve(file));
@@ -35,8 +27,8 @@ class NodeClientTest extends DockerFixture {
 
     @Test
     void testcontainers_runsTheExamplesOfItsManual() throws Exception {
-        Prerequisites.require(Files.exists(Tool.find("node")), "node is not installed");
-        assertThat(run(release(), "containers.test.mjs")).contains("# pass 6\n# fail 0\n");
+        assertThat(run("testcontainers@12.2.4", "containers.test.mjs"))
+                .contains("# pass 6\n# fail 0\n");
     }
 
     @Test

@@ -13,9 +13,15 @@ public final class Npm {
     public static Path project(Path folder, String release) throws Exception {
         Prerequisites.require(Files.exists(Tool.find("npm")), "npm is not installed");
         Path project = Files.createDirectory(folder.resolve("project"));
-        Files.writeString(project.resolve("package.json"), "{}");
+        Files.writeString(project.resolve("package.json"), "{\"engines\": {\"node\": \">=26\"}}");
         Tool.run(
-                new ProcessBuilder("npm", "install", "--ignore-scripts", "--no-audit", release)
+                new ProcessBuilder(
+                                "npm",
+                                "install",
+                                "--ignore-scripts",
+                                "--no-audit",
+                                "--engine-strict",
+                                release)
                         .directory(project.toFile()));
         return project;
     }
