@@ -168,6 +168,22 @@ public final class BuildVm {
      */
     Change run(StepProgram step, Supplier<SecretMask> masks, BuildProgress progress)
             throws DockerException, IOException, InterruptedException {
+        try {
+            return perform(step, masks, progress);
+        } catch (DockerException | CommandException | IOException e) {
+            Path vms = Objects.requireNonNull(container.vm().folder().getParent());
+            if (DiskSpace.isFull(vms)) {
+                throw new DockerException(
+                        DockerException.FAILED,
+                        "the host's disk is full; free some space in %s, and build again."
+                                .formatted(vms));
+            }
+            throw e;
+        }
+    }
+
+    private Change perform(StepProgram step, Supplier<SecretMask> masks, BuildProgress progress)
+            throws DockerException, IOException, InterruptedException {
         usable = false;
         byte[] script = script(step);
         files.write(script, step.archives());
@@ -179,7 +195,6 @@ public final class BuildVm {
             status = call("run_step " + script.length, out, err);
         }
         if (status != 0) {
-            requireSpace();
             throw new DockerException(
                     DockerException.FAILED,
                     "The command '%s' returned a non-zero code: %d"
@@ -267,7 +282,6 @@ public final class BuildVm {
         try {
             return task.get();
         } catch (ExecutionException e) {
-            requireSpace();
             if (e.getCause() instanceof IOException failure) {
                 throw failure;
             }
@@ -277,17 +291,6 @@ public final class BuildVm {
                             + Objects.requireNonNullElse(e.getCause(), e).getMessage());
         } finally {
             task.cancel(true);
-        }
-    }
-
-    /** Blames a step's failure on the host's disk, if that is full. */
-    private void requireSpace() throws DockerException {
-        Path folder = container.vm().folder();
-        if (DiskSpace.isFull(folder)) {
-            throw new DockerException(
-                    DockerException.FAILED,
-                    "the host's disk is full; free some space in %s, and build again."
-                            .formatted(folder.getParent()));
         }
     }
 
