@@ -95,7 +95,11 @@ final class BackupSteps {
                 retention.until = Instant.now();
                 shelf.retentions.add(retention);
                 shelf.deletion = Instant.now();
-                session.outcomes.add(reply.result().path("deleted").toString());
+                JsonNode deleted = reply.result().path("deleted");
+                session.outcomes.add(deleted.toString());
+                if (!session.site.storage(place).isReadable()) {
+                    shelf.prunedUnseen(deleted.valueStream().map(JsonNode::asString).toList());
+                }
             }
         }
     }

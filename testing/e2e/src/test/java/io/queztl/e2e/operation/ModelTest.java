@@ -80,6 +80,17 @@ class ModelTest {
     }
 
     @Test
+    void unseenPrune_isBelievedOnlyBesideASchedulesRetention() {
+        backup("pruned", "db", -2);
+        backup("other", "db", -1);
+        shelf.prunedUnseen(List.of("pruned"));
+        assertThat(shelf.lost(Set.of(), NOON)).containsExactly("pruned", "other");
+        shelf.retentions.add(new Shelf.Retention(_ -> false, new Keep(2, 0), null));
+        shelf.prunedUnseen(List.of("pruned"));
+        assertThat(shelf.lost(Set.of(), NOON)).containsExactly("other");
+    }
+
+    @Test
     void dailyRetention_keepsTheNewestOfEachDay() {
         backup("too old", "db", -48);
         backup("yesterday morning", "db", -26);

@@ -107,6 +107,16 @@ final class Shelf {
                 .toList();
     }
 
+    /**
+     * Accepts what a prune has reported while the place could not be compared. The newer backups
+     * that it has kept may be a schedule's, and gone before a listing shows them.
+     */
+    void prunedUnseen(List<String> deleted) {
+        if (retentions.stream().anyMatch(each -> each.date == null && each.keep.last() > 0)) {
+            backups.values().forEach(each -> each.doomed |= deleted.contains(each.name));
+        }
+    }
+
     /** Accepts a listing that was requested at some time. */
     void accept(Set<String> listed, Instant requested) {
         backups.keySet().retainAll(listed);
