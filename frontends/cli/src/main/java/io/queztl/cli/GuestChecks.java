@@ -68,7 +68,7 @@ final class GuestChecks {
                         start("run debian", checks::debian),
                         start("Landlock", GuestChecks::landlock),
                         start("confinement", checks::confinement),
-                        start("standby runner", checks::standbyRunner),
+                        start("runner forks", checks::standbyRunner),
                         start("GPU compiler", checks::compiler));
         long deadline = System.nanoTime() + limit.toNanos();
         List<Finding> findings = new ArrayList<>();
