@@ -62,7 +62,7 @@ final class ReadySnapshots {
             }
             return folder;
         } catch (IOException e) {
-            discard(key);
+            remove(key);
             return null;
         }
     }
@@ -78,8 +78,15 @@ final class ReadySnapshots {
         return lines;
     }
 
+    /** Deletes a snapshot that does not start. If a registry has sent it, a twin makes the next. */
     void discard(String key) {
-        failed.add(key);
+        if (store.find(key) instanceof Path folder && SavedContainer.isFetched(folder)) {
+            failed.add(key);
+        }
+        remove(key);
+    }
+
+    private void remove(String key) {
         verified.remove(key);
         store.remove(key);
     }
