@@ -3,14 +3,18 @@ package io.queztl.e2e.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.sun.net.httpserver.HttpServer;
 import io.queztl.api.CheckpointInfo;
+import io.queztl.api.spec.ImageReference;
 import io.queztl.base.QueztlVersion;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.ProcessText;
+import io.queztl.e2e.support.ExampleImages;
 import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.PreviousRelease;
 import io.queztl.e2e.support.ServedNodes;
+import io.queztl.e2e.support.SharedImage;
 import io.queztl.limits.Evidence;
 import io.queztl.limits.Subnets;
 import io.queztl.node.Nodes;
@@ -162,7 +166,14 @@ class RollingUpgradeTest {
                 done(node, "cluster join " + self, done("a", "cluster token").strip());
             }
         }
-        String image = CountingVm.storeImage(home("b"));
+        // Only the previous release stores an image in a format that it can read.
+        HttpServer registry = ExampleImages.serve(Path.of("/bin/busybox"));
+        String image = "127.0.0.1:%d/example:1".formatted(registry.getAddress().getPort());
+        try {
+            done("b", "image pull " + image);
+        } finally {
+            registry.stop(0);
+        }
         done("a", "network create lab");
         done("a", "cluster label b db");
         done(
@@ -174,6 +185,8 @@ class RollingUpgradeTest {
                 "run -d --name db --ha --node-label db -m 128M --network lab "
                         + image
                         + " busybox sleep 100000");
+        // The nodes share this cache, and must get the VM's files from each other.
+        assertThat(SharedImage.store().remove(ImageReference.parse(image))).isTrue();
         String boot = done("a", "exec counter cat /proc/sys/kernel/random/boot_id");
         done("a", "snapshot counter old");
         done(
