@@ -113,10 +113,22 @@ public final class GrubDisk {
         return disc;
     }
 
-    /** Returns a disk whose GRUB waits in a menu on the firmware's console. */
+    /**
+     * Returns a disk whose GRUB waits in a menu on the firmware's console. The entry prints
+     * "chosen" on the serial port itself: SeaBIOS's copy of the screen has cursor movements within
+     * words.
+     */
     public static Path withMenu(Path folder) throws IOException, InterruptedException {
         Path disk = folder.resolve("grub.raw");
-        write(disk, "menuentry 'The only entry' {\n echo chosen\n}\n");
+        write(
+                disk,
+                """
+                menuentry 'The only entry' {
+                    serial --unit=0 --speed=115200
+                    terminal_output serial
+                    echo chosen
+                }
+                """);
         return disk;
     }
 
