@@ -21,7 +21,8 @@
     <dependency><groupId>org.junit.platform</groupId><artifactId>junit-platform-launcher</artifactId><scope>test</scope></dependency>
   </dependencies>
   <properties>
-    <test.jit></test.jit>
+    <!-- As for a daemon: C2 takes only very hot code, such as that of a VM in the test's JVM. -->
+    <test.jit>-XX:Tier4InvocationThreshold=100000 -XX:Tier4MinInvocationThreshold=12000 -XX:Tier4CompileThreshold=300000 -XX:Tier4BackEdgeThreshold=800000</test.jit>
     <!-- scripts/test.sh chooses the set of tests by these. -->
     <queztl.e2e.groups></queztl.e2e.groups>
     <queztl.leases.groups></queztl.leases.groups>

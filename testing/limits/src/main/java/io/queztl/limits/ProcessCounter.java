@@ -13,7 +13,7 @@ import java.util.concurrent.TimeUnit;
  * JVM ends between two looks; shorter programs may.
  */
 final class ProcessCounter {
-    private static final int LOOK_MILLIS = 100;
+    private static final int LOOK_MILLIS = 200;
 
     /** The processes since the last call of {@link #take}. */
     record Count(int jvms, int others) {}
