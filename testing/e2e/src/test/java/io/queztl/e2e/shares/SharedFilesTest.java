@@ -132,7 +132,7 @@ class SharedFilesTest extends OwnFoldersFixture {
                         new Case("chmod +x d/f", "-x d/f"),
                         new Case("mv d e", "! -e d/f"),
                         new Case("chmod +t .", "-k ."));
-        List<String> options = new ArrayList<>(List.of("-i", "--cpus", "2"));
+        List<String> options = new ArrayList<>(List.of("-i", "--cpus", "2", "--name", "vm"));
         for (int i = 0; i < cases.size(); i++) {
             Files.createFile(Files.createDirectories(data.resolve(i + "/d")).resolve("f"));
             options.addAll(List.of("-v", "%s/%d:/%2$d".formatted(data, i)));
@@ -162,6 +162,18 @@ class SharedFilesTest extends OwnFoldersFixture {
         assertThat(answer(vm, "echo 1 >/volume/f; exec 3</volume/f; cat <&3")).isEqualTo("1");
         String announced = "echo 2 >>/volume-again/f; : >/volume-again/done; [ -e /volume/done ]";
         assertThat(answer(vm, announced + "; echo $(cat <&3)")).isEqualTo("2");
+
+        // So many files that their refresh takes longer than the input that a pause has held back.
+        String each = "for i in $(seq 20 200); do %s; done; echo done";
+        assertThat(answer(host, each.formatted(": >$i"))).isEqualTo("done");
+        assertThat(answer(vm, "cd /data; " + each.formatted("eval \"exec $i<$i\"")))
+                .isEqualTo("done");
+        own.done("pause", "vm");
+        assertThat(answer(host, each.formatted("echo new >>$i"))).isEqualTo("done");
+        vm.outputWriter().append("echo $(cat <&200)\n").flush();
+        Thread.sleep(2700); // longer than input waits for an idle guest
+        own.done("resume", "vm");
+        assertThat(vm.inputReader().readLine()).isEqualTo("new");
     }
 
     @Test

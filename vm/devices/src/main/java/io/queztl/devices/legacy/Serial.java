@@ -4,7 +4,7 @@ import io.queztl.machine.bus.BusDevice;
 import io.queztl.machine.irq.IrqLine;
 import io.queztl.machine.state.Snapshottable;
 import io.queztl.machine.time.Timers;
-import org.jspecify.annotations.Nullable;
+import java.util.function.BooleanSupplier;
 
 /**
  * A 16550A UART with 16-byte FIFOs (National Semiconductor PC16550D data sheet), eight ports. The
@@ -60,7 +60,11 @@ public final class Serial implements BusDevice, Snapshottable<SerialState> {
     private final Timers timers;
     private final Timers.Timer timeoutTimer;
     private final Object lock = new Object();
-    private volatile @Nullable Runnable inputGate;
+    private volatile Runnable inputGate = () -> {};
+    private volatile BooleanSupplier inputSuspended = () -> false;
+
+    /** Whether {@link #input} has bytes that have yet to pass the gate. */
+    private boolean withheld;
 
     private final ByteQueue fifo = new ByteQueue(FIFO);
     private volatile boolean eager;
@@ -92,9 +96,31 @@ public final class Serial implements BusDevice, Snapshottable<SerialState> {
 
     // ---- host side
 
-    /** Sets what runs before the guest is offered bytes; it may wait briefly. */
-    public void beforeInput(Runnable gate) {
+    /**
+     * @param gate runs before the guest is offered bytes; it may wait briefly
+     * @param suspended while it is true, bytes wait on the host's side for {@link #resumeInput}
+     */
+    public void beforeInput(Runnable gate, BooleanSupplier suspended) {
         inputGate = gate;
+        inputSuspended = suspended;
+    }
+
+    /** Offers the bytes that a suspension has held back, once they pass the gate; does not wait. */
+    public void resumeInput() {
+        synchronized (lock) {
+            if (withheld) {
+                Thread.ofPlatform().daemon().name("queztl-serial-input").start(this::release);
+            }
+        }
+    }
+
+    private void release() {
+        inputGate.run();
+        synchronized (lock) {
+            withheld = inputSuspended.getAsBoolean();
+            refill();
+            update();
+        }
     }
 
     /**
@@ -103,10 +129,16 @@ public final class Serial implements BusDevice, Snapshottable<SerialState> {
      * @return how many were taken, from the first on; the rest has no room now
      */
     public int receive(byte[] bytes, int start, int length) {
-        if (inputGate instanceof Runnable gate) {
-            gate.run();
+        boolean passes = !inputSuspended.getAsBoolean();
+        if (passes) {
+            inputGate.run();
         }
         synchronized (lock) {
+            boolean suspended = inputSuspended.getAsBoolean();
+            withheld = suspended || !passes;
+            if (withheld && !suspended) {
+                resumeInput(); // The suspension has just ended.
+            }
             int taken = Math.min(length, input.room());
             for (int i = 0; i < taken; i++) {
                 input.put(bytes[start + i]);
@@ -356,7 +388,7 @@ public final class Serial implements BusDevice, Snapshottable<SerialState> {
                         && (eager
                                 || (modemControl & MCR_DTR) != 0
                                 || (interruptEnable & IER_RECEIVED) != 0);
-        if (!ready || input.size() == 0 || fifo.size() >= capacity()) {
+        if (!ready || withheld || input.size() == 0 || fifo.size() >= capacity()) {
             return;
         }
         while (input.size() > 0 && fifo.size() < capacity()) {
@@ -454,6 +486,7 @@ public final class Serial implements BusDevice, Snapshottable<SerialState> {
             timeout = state.timeout();
             fifo.restore(state.fifo());
             input.restore(state.input());
+            withheld = input.size() > 0 && inputSuspended.getAsBoolean();
             timeoutAt = 0;
             if (fifo.size() > 0 && !timeout) {
                 armTimeout();

@@ -61,6 +61,11 @@ public final class InputGate {
         return working.getAsBoolean();
     }
 
+    /** Whether the guest is paused, and so cannot refresh anything. */
+    public boolean isGuestPaused() {
+        return clock.paused();
+    }
+
     /** The guest's time in nanoseconds. */
     public long now() {
         return clock.nanos();
@@ -149,7 +154,8 @@ public final class InputGate {
 
     /**
      * Returns when the guest may receive input. A refresh needs the guest's vCPUs and its virtio-fs
-     * devices, so those must not call this.
+     * devices, so those must not call this. The caller may hold the lock of a queue, which a
+     * snapshot needs, so it waits only briefly for a guest that is paused meanwhile.
      */
     public void pass() {
         passHold();
@@ -159,8 +165,10 @@ public final class InputGate {
         }
         synchronized (this) {
             try {
-                while (!isRefreshed(time)) {
+                long running = time;
+                while (!isRefreshed(time) && System.nanoTime() - running < PATIENCE_NANOS) {
                     TimeUnit.NANOSECONDS.timedWait(this, STEP_NANOS);
+                    running = isGuestPaused() ? running : System.nanoTime();
                 }
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();

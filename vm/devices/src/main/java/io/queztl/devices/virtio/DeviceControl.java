@@ -163,7 +163,7 @@ final class DeviceControl {
     }
 
     /** Buffers that were made available before DRIVER_OK count as notified. */
-    private void kickAll() {
+    void kickAll() {
         for (int q = 0; q < queues.count(); q++) {
             device.kick(q);
         }

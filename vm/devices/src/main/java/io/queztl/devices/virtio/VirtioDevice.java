@@ -3,6 +3,7 @@ package io.queztl.devices.virtio;
 import io.queztl.linux.EventCounter;
 import io.queztl.machine.memory.GuestMemory;
 import java.io.IOException;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -56,6 +57,7 @@ public abstract class VirtioDevice implements AutoCloseable {
     private volatile @Nullable VirtioTransport transport;
     private volatile boolean closed;
     private volatile @Nullable Runnable inputGate;
+    private volatile BooleanSupplier inputSuspended = () -> false;
 
     /**
      * @param name for threads and messages, such as {@code block0}
@@ -134,6 +136,11 @@ public abstract class VirtioDevice implements AutoCloseable {
         return !quick(queue);
     }
 
+    /** Whether a queue can give the guest data from outside; all can, if not overridden. */
+    protected boolean carriesInput(int queue) {
+        return true;
+    }
+
     /** The driver has set DRIVER_OK. */
     protected void activated() {}
 
@@ -153,9 +160,24 @@ public abstract class VirtioDevice implements AutoCloseable {
         return name;
     }
 
-    /** Sets what runs before the driver sees a used buffer; it may wait briefly. */
-    public final void beforeInput(Runnable gate) {
+    /**
+     * @param gate runs before the driver sees a used buffer; it may wait briefly
+     * @param suspended while it is true, no queue that {@link #carriesInput} is served; {@link
+     *     #resumeInput} must follow
+     */
+    public final void beforeInput(Runnable gate, BooleanSupplier suspended) {
         inputGate = gate;
+        inputSuspended = suspended;
+    }
+
+    /** Serves the queues after a suspension of input; does not wait. */
+    public final void resumeInput() {
+        control.kickAll();
+    }
+
+    /** Waits for the requests in flight, for at most this time. */
+    public final void awaitIdle(long nanos) {
+        queues.awaitIdle(nanos);
     }
 
     /** True if the driver has chosen all features of the mask. */
@@ -217,7 +239,7 @@ public abstract class VirtioDevice implements AutoCloseable {
     /**
      * Runs a task on a live queue with its lock held, as {@link #process} runs.
      *
-     * @return false if the queue is not live, so that the task did not run
+     * @return false if the queue is not live or is suspended, so that the task did not run
      */
     protected final boolean withQueue(int queue, QueueTask task) {
         return onRing(
@@ -238,7 +260,7 @@ public abstract class VirtioDevice implements AutoCloseable {
             if (ring == null || !control.serving() || t != null && !t.memoryAccess()) {
                 return false;
             }
-            return task.test(ring);
+            return !(inputSuspended.getAsBoolean() && carriesInput(queue)) && task.test(ring);
         } catch (MalformedRingException e) {
             broken("queue %d: %s".formatted(queue, e.getMessage()));
             return false;

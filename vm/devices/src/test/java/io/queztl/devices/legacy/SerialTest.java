@@ -1,11 +1,14 @@
 package io.queztl.devices.legacy;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.devices.RecordingLine;
 import io.queztl.testkit.state.SnapshotContract;
 import io.queztl.testkit.time.ManualTimers;
 import java.io.ByteArrayOutputStream;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
@@ -95,6 +98,28 @@ class SerialTest {
         assertThat(line.high()).isFalse();
         out(IER, 2);
         assertThat(in(IIR)).isEqualTo(0x02);
+    }
+
+    @Test
+    void suspendedInput_reachesTheGuestOnlyThroughTheGate_alsoAfterARestore() {
+        AtomicBoolean suspended = new AtomicBoolean(true);
+        Semaphore gate = new Semaphore(0);
+        serial.beforeInput(gate::acquireUninterruptibly, suspended::get);
+        open();
+        assertThat(serial.receive(new byte[] {7})).isEqualTo(1);
+        Serial restored = new Serial(line, new OutputBuffer("restored", host), timers);
+        restored.beforeInput(gate::acquireUninterruptibly, suspended::get);
+        restored.restore(serial.state());
+
+        suspended.set(false);
+        for (Serial port : new Serial[] {serial, restored}) {
+            port.resumeInput();
+            port.write(MCR, 1, 0x0b);
+            assertThat(port.read(LSR, 1) & 1).isZero();
+            gate.release();
+            await("the byte").until(() -> (port.read(LSR, 1) & 1) == 1);
+            assertThat(port.read(DATA, 1)).isEqualTo(7);
+        }
     }
 
     @Test

@@ -9,8 +9,6 @@ import io.queztl.devices.power.GenerationId;
 import io.queztl.devices.share.InputGate;
 import io.queztl.devices.vfio.AssignedDevice;
 import io.queztl.devices.virtio.VirtioDevice;
-import io.queztl.devices.virtio.block.VirtioBlock;
-import io.queztl.devices.virtio.fs.VirtioFs;
 import io.queztl.images.disk.DiskMirror;
 import io.queztl.images.disk.MigratableImage;
 import io.queztl.images.disk.MirroredImage;
@@ -67,6 +65,7 @@ final class Board {
     final VmClock clock;
     final TimerThread timers;
     final InputGate inputGate;
+    final GuestInput input;
     final Bus mmio = new Bus();
     final Bus ports = new Bus();
     final LocalApics apics;
@@ -165,6 +164,7 @@ final class Board {
         clock = new VmClock(config.timeScale());
         clock.standAt(0);
         inputGate = new InputGate(clock);
+        input = new GuestInput(inputGate, clock, exit::isDone, devices, serialPorts);
         timers = closer.add(new TimerThread(clock));
         CpuModel model = accelerator.cpuModel(config.cpuModel());
         physicalBits = model.identity().physicalBits();
@@ -226,19 +226,7 @@ final class Board {
 
     /** All devices are there: what is restored after them is added. */
     void complete() {
-        if (inputGate.hasChecks()) {
-            Runnable pass = inputGate::pass;
-            for (VirtioDevice device : devices) {
-                if (device instanceof VirtioFs) {
-                    device.beforeInput(inputGate::passHold);
-                } else if (!(device instanceof VirtioBlock)) {
-                    device.beforeInput(pass);
-                }
-            }
-            for (Serial port : serialPorts) {
-                port.beforeInput(pass);
-            }
-        }
+        input.connectAll();
         parts.add("pic", pic);
         parts.add("io-apic", ioApic);
         for (Vcpu cpu : cpus) {

@@ -89,9 +89,7 @@ public final class HotDevices {
         if (index < others.size()) {
             board.devices.add(board.devices.indexOf(others.get(index)), board.devices.removeLast());
         }
-        if (device instanceof VirtioNet && board.inputGate.hasChecks()) {
-            device.beforeInput(board.inputGate::pass);
-        }
+        board.input.connect(device);
         describe(board.config.withDevice(config, index));
         device.resume();
         slots.reveal(device);

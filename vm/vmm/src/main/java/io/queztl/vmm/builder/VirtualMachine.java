@@ -339,7 +339,7 @@ public final class VirtualMachine implements AutoCloseable {
 
     /** Pauses all vCPUs at an instruction boundary, and the clock; returns once they are paused. */
     public void pause() throws InterruptedException {
-        holds.hold(Holder.USER);
+        board.input.pause(() -> holds.hold(Holder.USER));
     }
 
     /**

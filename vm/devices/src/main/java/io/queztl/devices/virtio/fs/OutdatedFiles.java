@@ -151,7 +151,7 @@ final class OutdatedFiles implements InputGate.Refresh {
             request();
         }
         long now = System.nanoTime();
-        if (!awaited) {
+        if (!awaited || gate.isGuestPaused()) {
             awaited = true;
             awaitedSince = now;
             idleNanos = 0;

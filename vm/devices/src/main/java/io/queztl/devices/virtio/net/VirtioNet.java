@@ -156,6 +156,11 @@ public final class VirtioNet extends VirtioDevice implements Snapshottable<Virti
         return (queue & 1) == 1 ? 1 + queue / 2 : 0;
     }
 
+    @Override
+    protected boolean carriesInput(int queue) {
+        return (queue & 1) == 0;
+    }
+
     private int controlQueue() {
         return negotiated(F_MQ) ? 2 * pairs : 2;
     }

@@ -10,6 +10,7 @@ import io.queztl.devices.share.InputGate;
 import io.queztl.linux.FileLocks;
 import io.queztl.linux.HostFolder.Entry;
 import io.queztl.linux.HostFolder.OpenFile;
+import io.queztl.machine.time.VmClock;
 import io.queztl.testkit.virtio.VirtqueueDriver.Buffer;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -104,6 +105,18 @@ class FuseRefreshTest extends FuseFixture {
         Awaitility.await("the end of the wait")
                 .atMost(Duration.ofNanos(InputGate.MOST_PATIENCE_NANOS / 2))
                 .until(() -> files.isDone(System.nanoTime(), patience));
+    }
+
+    @Test
+    void pausedGuest_isNotGivenUp() {
+        VmClock paused = new VmClock();
+        paused.pause();
+        OutdatedFiles files = new OutdatedFiles(new InputGate(paused), () -> {});
+        files.setAgent(true);
+        files.add(1);
+        for (int check = 0; check < 1000; check++) {
+            assertThat(files.isDone(System.nanoTime(), 1)).isFalse();
+        }
     }
 
     @Test

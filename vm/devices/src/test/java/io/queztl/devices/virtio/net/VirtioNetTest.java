@@ -17,6 +17,7 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -146,6 +147,25 @@ class VirtioNetTest extends VirtioDeviceContract {
         assertThat(registers.config(6, 2)).isEqualTo(1);
         assertThat(registers.config(8, 2)).isEqualTo(PAIRS);
         assertThat(registers.config(10, 2)).isEqualTo(1400);
+    }
+
+    @Test
+    void suspendedInput_staysWithTheBackend_whileTheGuestStillSends() throws Exception {
+        AtomicBoolean suspended = new AtomicBoolean(true);
+        device.beforeInput(() -> {}, suspended::get);
+        startQuiet(ALL);
+        int buffer = addReceive(DATA + 0x1000, 200);
+        assertThat(deliver(packet(OWN, 60))).isFalse();
+        int sent = queues[1].add(request());
+        registers.notifyQueue(1);
+        assertThat(await(1).id()).isEqualTo(sent);
+
+        backend.ready.drainPermits();
+        suspended.set(false);
+        device.resumeInput();
+        backend.ready.acquire();
+        assertThat(deliver(packet(OWN, 60))).isTrue();
+        assertThat(await(0).id()).isEqualTo(buffer);
     }
 
     @Test

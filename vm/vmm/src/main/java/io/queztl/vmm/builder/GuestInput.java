@@ -1,0 +1,106 @@
+package io.queztl.vmm.builder;
+
+import io.queztl.devices.legacy.Serial;
+import io.queztl.devices.share.InputGate;
+import io.queztl.devices.virtio.VirtioDevice;
+import io.queztl.devices.virtio.block.VirtioBlock;
+import io.queztl.devices.virtio.fs.VirtioFs;
+import io.queztl.machine.time.Clock;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
+
+/**
+ * Connects the devices that carry input to the {@link InputGate}, if a shared folder uses that. A
+ * paused guest cannot refresh what it has cached, so its input is suspended until it resumes. Any
+ * thread may call.
+ */
+final class GuestInput {
+    /** Pauses the VM. */
+    @FunctionalInterface
+    interface Pause {
+        void run() throws InterruptedException;
+    }
+
+    private final InputGate gate;
+    private final Clock clock;
+    private final BooleanSupplier ended;
+    private final List<VirtioDevice> devices;
+    private final List<Serial> ports;
+    private final AtomicInteger pausing = new AtomicInteger();
+
+    /**
+     * @param ended whether the VM has ended
+     * @param devices the machine's own list, which follows hot plugs
+     */
+    GuestInput(
+            InputGate gate,
+            Clock clock,
+            BooleanSupplier ended,
+            List<VirtioDevice> devices,
+            List<Serial> ports) {
+        this.gate = gate;
+        this.clock = clock;
+        this.ended = ended;
+        this.devices = devices;
+        this.ports = ports;
+    }
+
+    /** Connects all devices, once the machine has them. */
+    void connectAll() {
+        if (gate.hasChecks()) {
+            devices.forEach(this::connect);
+            ports.forEach(port -> port.beforeInput(gate::pass, this::isSuspended));
+            clock.onResume(this::resume);
+        }
+    }
+
+    /** Connects one device. */
+    void connect(VirtioDevice device) {
+        if (!gate.hasChecks()) {
+            return;
+        }
+        if (device instanceof VirtioFs) {
+            device.beforeInput(gate::passHold, () -> false);
+        } else if (waitsForRefresh(device)) {
+            device.beforeInput(gate::pass, this::isSuspended);
+        }
+    }
+
+    /** A refresh needs the shares, and may need the disks. */
+    private static boolean waitsForRefresh(VirtioDevice device) {
+        return !(device instanceof VirtioFs || device instanceof VirtioBlock);
+    }
+
+    private boolean isSuspended() {
+        return (clock.paused() || pausing.get() > 0) && !ended.getAsBoolean();
+    }
+
+    /** Lets the guest receive the input that is waiting for a refresh, and then pauses it. */
+    void pause(Pause pause) throws InterruptedException {
+        if (!gate.hasChecks()) {
+            pause.run();
+            return;
+        }
+        pausing.incrementAndGet();
+        try {
+            long deadline = System.nanoTime() + InputGate.MOST_PATIENCE_NANOS;
+            for (VirtioDevice device : devices) {
+                if (waitsForRefresh(device)) {
+                    device.awaitIdle(deadline - System.nanoTime());
+                }
+            }
+            pause.run();
+        } finally {
+            pausing.decrementAndGet();
+            if (!isSuspended()) {
+                resume();
+            }
+        }
+    }
+
+    private void resume() {
+        devices.stream().filter(GuestInput::waitsForRefresh).forEach(VirtioDevice::resumeInput);
+        ports.forEach(Serial::resumeInput);
+    }
+}
