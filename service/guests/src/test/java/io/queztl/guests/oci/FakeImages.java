@@ -30,6 +30,7 @@ public record FakeImages(FakeRegistry registry) {
             byte[] data = content.getBytes(StandardCharsets.UTF_8);
             TarArchiveEntry entry = new TarArchiveEntry(name, true);
             entry.setSize(data.length);
+            entry.setModTime(0); // With the present time, equal content could get two digests.
             TarAttributes.write(attributes, tar);
             tar.putArchiveEntry(entry);
             tar.write(data);
