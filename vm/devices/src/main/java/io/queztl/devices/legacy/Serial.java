@@ -60,7 +60,7 @@ public final class Serial implements BusDevice, Snapshottable<SerialState> {
     private final Timers timers;
     private final Timers.Timer timeoutTimer;
     private final Object lock = new Object();
-    private volatile Runnable inputGate = () -> {};
+    private volatile BooleanSupplier inputGate = () -> true;
     private volatile BooleanSupplier inputSuspended = () -> false;
 
     /** Whether {@link #input} has bytes that have yet to pass the gate. */
@@ -97,10 +97,11 @@ public final class Serial implements BusDevice, Snapshottable<SerialState> {
     // ---- host side
 
     /**
-     * @param gate runs before the guest is offered bytes; it may wait briefly
+     * @param gate runs before the guest is offered bytes; it may wait briefly, and returns false if
+     *     a suspension has interrupted that
      * @param suspended while it is true, bytes wait on the host's side for {@link #resumeInput}
      */
-    public void beforeInput(Runnable gate, BooleanSupplier suspended) {
+    public void beforeInput(BooleanSupplier gate, BooleanSupplier suspended) {
         inputGate = gate;
         inputSuspended = suspended;
     }
@@ -109,17 +110,11 @@ public final class Serial implements BusDevice, Snapshottable<SerialState> {
     public void resumeInput() {
         synchronized (lock) {
             if (withheld) {
-                Thread.ofPlatform().daemon().name("queztl-serial-input").start(this::release);
+                Thread.ofPlatform()
+                        .daemon()
+                        .name("queztl-serial-input")
+                        .start(() -> receive(new byte[0]));
             }
-        }
-    }
-
-    private void release() {
-        inputGate.run();
-        synchronized (lock) {
-            withheld = inputSuspended.getAsBoolean();
-            refill();
-            update();
         }
     }
 
@@ -129,10 +124,7 @@ public final class Serial implements BusDevice, Snapshottable<SerialState> {
      * @return how many were taken, from the first on; the rest has no room now
      */
     public int receive(byte[] bytes, int start, int length) {
-        boolean passes = !inputSuspended.getAsBoolean();
-        if (passes) {
-            inputGate.run();
-        }
+        boolean passes = !inputSuspended.getAsBoolean() && inputGate.getAsBoolean();
         synchronized (lock) {
             boolean suspended = inputSuspended.getAsBoolean();
             withheld = suspended || !passes;

@@ -153,38 +153,49 @@ public final class InputGate {
     }
 
     /**
-     * Returns when the guest may receive input. A refresh needs the guest's vCPUs and its virtio-fs
-     * devices, so those must not call this. The caller may hold the lock of a queue, which a
-     * snapshot needs, so it waits only briefly for a guest that is paused meanwhile.
+     * Waits until the guest may receive input. A refresh needs the guest's vCPUs and its virtio-fs
+     * devices, so those must not call this.
+     *
+     * @return false if that needs a guest that is paused; the caller must try again later
      */
-    public void pass() {
-        passHold();
+    public boolean pass() {
+        if (!passHold()) {
+            return false;
+        }
         long time = System.nanoTime();
         if (isRefreshed(time)) {
-            return;
+            return true;
         }
         synchronized (this) {
             try {
-                long running = time;
-                while (!isRefreshed(time) && System.nanoTime() - running < PATIENCE_NANOS) {
+                while (!isRefreshed(time)) {
+                    if (isGuestPaused()) {
+                        return false;
+                    }
                     TimeUnit.NANOSECONDS.timedWait(this, STEP_NANOS);
-                    running = isGuestPaused() ? running : System.nanoTime();
                 }
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
             }
         }
+        return true;
     }
 
-    /** Runs the checks, and returns when no {@link #hold} is left. */
-    public void passHold() {
+    /**
+     * Runs the checks, and waits until no {@link #hold} is left; false if a pause prevents that.
+     */
+    public boolean passHold() {
         if (!isOpen()) {
             long until = closedUntil.get();
             long limit = System.nanoTime() + LIMIT_NANOS;
             while (now() < until && System.nanoTime() - limit < 0) {
                 LockSupport.parkNanos(STEP_NANOS);
             }
+            if (now() < until && isGuestPaused()) {
+                return false;
+            }
             closedUntil.compareAndSet(until, 0);
         }
+        return true;
     }
 }

@@ -9,6 +9,7 @@ import io.queztl.testkit.time.ManualTimers;
 import java.io.ByteArrayOutputStream;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
@@ -104,11 +105,16 @@ class SerialTest {
     void suspendedInput_reachesTheGuestOnlyThroughTheGate_alsoAfterARestore() {
         AtomicBoolean suspended = new AtomicBoolean(true);
         Semaphore gate = new Semaphore(0);
-        serial.beforeInput(gate::acquireUninterruptibly, suspended::get);
+        BooleanSupplier pass =
+                () -> {
+                    gate.acquireUninterruptibly();
+                    return true;
+                };
+        serial.beforeInput(pass, suspended::get);
         open();
         assertThat(serial.receive(new byte[] {7})).isEqualTo(1);
         Serial restored = new Serial(line, new OutputBuffer("restored", host), timers);
-        restored.beforeInput(gate::acquireUninterruptibly, suspended::get);
+        restored.beforeInput(pass, suspended::get);
         restored.restore(serial.state());
 
         suspended.set(false);

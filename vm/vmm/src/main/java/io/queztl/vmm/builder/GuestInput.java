@@ -8,6 +8,7 @@ import io.queztl.devices.virtio.fs.VirtioFs;
 import io.queztl.machine.time.Clock;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -21,6 +22,8 @@ final class GuestInput {
     interface Pause {
         void run() throws InterruptedException;
     }
+
+    private static final long PAUSE_POLL_NANOS = 20_000_000;
 
     private final InputGate gate;
     private final Clock clock;
@@ -50,7 +53,7 @@ final class GuestInput {
     void connectAll() {
         if (gate.hasChecks()) {
             devices.forEach(this::connect);
-            ports.forEach(port -> port.beforeInput(gate::pass, this::isSuspended));
+            ports.forEach(port -> port.beforeInput(this::tryPass, this::isSuspended));
             clock.onResume(this::resume);
         }
     }
@@ -63,13 +66,24 @@ final class GuestInput {
         if (device instanceof VirtioFs) {
             device.beforeInput(gate::passHold, () -> false);
         } else if (waitsForRefresh(device)) {
-            device.beforeInput(gate::pass, this::isSuspended);
+            device.beforeInput(this::pass, this::isSuspended);
         }
     }
 
     /** A refresh needs the shares, and may need the disks. */
     private static boolean waitsForRefresh(VirtioDevice device) {
         return !(device instanceof VirtioFs || device instanceof VirtioBlock);
+    }
+
+    private boolean tryPass() {
+        return gate.pass() || ended.getAsBoolean();
+    }
+
+    /** A device cannot take a filled buffer back, so it waits for the resume or the VM's end. */
+    void pass() {
+        while (!tryPass() && !Thread.currentThread().isInterrupted()) {
+            LockSupport.parkNanos(PAUSE_POLL_NANOS);
+        }
     }
 
     private boolean isSuspended() {

@@ -258,7 +258,7 @@ public final class VirtioNet extends VirtioDevice implements Snapshottable<Virti
                 sent++;
             }
             if (sent > 0) {
-                complete(queue, ring);
+                completeAtOnce(queue, ring); // Output is no input.
             }
             // Served again after the flush, for which the lock must be free.
             if (sent == BATCH || ring.enableNotifications()) {
