@@ -54,7 +54,17 @@ set_up() {
     [ "$set" = first ] || scripts/test-setup.sh package || true
 }
 
-# Prints the most costly classes and the totals. Fails if no test has run.
+# Prints the first failures of these reports with their causes, because a CI service may show only
+# the end of a log. Of the stacks, only the project's own frames are kept.
+print_failures() {
+    awk 'FNR == 1 { left = 0 }
+        / <<< (FAILURE|ERROR)!$/ { left = ++failures <= 3 ? 20 : 0; frames = 0; if (left) print "" }
+        /^\t*(Caused by|Suppressed): / { frames = 0 }
+        /^$/ || /^\t+\.\.\. / || /^\t+at / && (!/io\.queztl\./ || /\.limits\./ || ++frames > 3) { next }
+        left > 0 { left--; print substr($0, 1, 400) }' "$@"
+}
+
+# Prints the most costly classes, the failures and the totals. Fails if no test has run.
 summarize() {
     local reports
     mapfile -t reports < <(find ./*/*/target -maxdepth 2 -path '*/surefire-reports*/*.txt')
@@ -64,6 +74,7 @@ summarize() {
     printf '%8s %5s %16s\n' seconds JVMs 'other processes'
     sort -rn "$costs" | awk 'NR <= 20 { printf "%8d %5d %16d  %s\n", $1, $2, $3, substr($4, 11) }'
     echo "The tests have started $(started_jvms) JVMs${budget:+; the budget is $budget}."
+    print_failures "${reports[@]}"
     [ ! -d target/evidence ] || echo "The evidence of the failures is in $PWD/target/evidence."
     awk -F '[:,] *' -v seconds="$SECONDS" '/^Tests run: / { run += $2; failed += $4 + $6; skipped += $8 }
         END { printf "%d tests passed, %d failed, %d were skipped or are long, in %d min %d s.\n",

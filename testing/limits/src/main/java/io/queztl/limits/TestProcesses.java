@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
@@ -35,6 +36,20 @@ final class TestProcesses {
                 .distinct()
                 // Surefire starts this JVM through a shell, which has the variable too.
                 .filter(each -> startTime(each) > startTime(self) && startTime(each) >= ticks)
+                .toList();
+    }
+
+    /**
+     * Those younger than this JVM whose arguments or environment name a folder. The helpers of a
+     * confined runner inherit no variable, and are found only in this way.
+     */
+    static List<ProcessHandle> naming(Path folder) {
+        Pattern name = Pattern.compile(Pattern.quote(folder.toString()) + "\\b");
+        long own = startTime(ProcessHandle.current());
+        return ProcessHandle.allProcesses()
+                .filter(each -> startTime(each) > own)
+                .filter(each ->
+                        name.matcher(commandLine(each) + " " + read(file(each, "environ"))).find())
                 .toList();
     }
 

@@ -1,6 +1,7 @@
 package io.queztl.e2e.project;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.fail;
 
 import io.queztl.e2e.support.OwnFoldersFixture;
@@ -31,8 +32,10 @@ class EvidenceTest {
         }
 
         @Test
-        void passes() {
-            assertThat(folder).isDirectory();
+        void passes_thoughAProcessStillWrites(@TempDir Path busy) throws Exception {
+            String writes = "i=0; while [ $((i+=1)) -lt 1000000 ]; do : >$0/$i; done";
+            new ProcessBuilder("env", "-i", "/bin/sh", "-c", writes, busy.toString()).start();
+            await("many files").until(() -> Files.exists(busy.resolve("5000")));
         }
 
         @AfterEach
@@ -46,11 +49,14 @@ class EvidenceTest {
             throws Exception {
         String sample = Sample.class.getName();
         List<String> command =
-                Queztl.java(TimeLimitTest.class, sample + "#fails", sample + "#passes");
+                Queztl.java(
+                        TimeLimitTest.class,
+                        sample + "#fails",
+                        sample + "#passes_thoughAProcessStillWrites(java.nio.file.Path)");
         command.addAll(1, List.of("-Dqueztl.test.results=" + results, "-Dqueztl.seed=42"));
         ProcessBuilder builder = new ProcessBuilder(command);
         builder.environment().put("TEST_JVM_ID", results.toString());
-        Tool.run(builder);
+        assertThat(Tool.run(builder)).contains("Failures (1)");
 
         List<Path> saved;
         try (Stream<Path> all = Files.list(results.resolve("evidence"))) {

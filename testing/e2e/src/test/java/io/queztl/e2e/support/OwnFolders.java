@@ -100,16 +100,17 @@ public record OwnFolders(Path folder, List<String> launcher) {
     /**
      * Ends whatever has its sockets in a folder, and waits for it: a daemon that a command has
      * started would stay for minutes, and a VM that a killed daemon was starting is in no list yet.
+     * A runner's helper, which has the folder as an argument, may outlive the runner.
      */
     public static void endProcesses(Path runtimeFolder) {
+        String name = "XDG_RUNTIME_DIR";
+        String value = runtimeFolder.toString();
         List<ProcessHandle> all =
                 ProcessHandle.allProcesses()
                         .filter(each ->
-                                runtimeFolder
-                                        .toString()
-                                        .equals(
-                                                ProcessText.environment(each)
-                                                        .get("XDG_RUNTIME_DIR")))
+                                value.equals(ProcessText.environment(each).get(name))
+                                        || ProcessText.commandLine(each)
+                                                .contains(name + "=" + value))
                         .toList();
         all.forEach(ProcessHandle::destroyForcibly);
         all.forEach(each -> each.onExit().join());
