@@ -55,13 +55,21 @@ set_up() {
 }
 
 # Prints the first failures of these reports with their causes, because a CI service may show only
-# the end of a log. Of the stacks, only the project's own frames are kept.
+# the end of a log. It keeps the first and last lines of each, and only the project's own frames.
 print_failures() {
-    awk 'FNR == 1 { left = 0 }
-        / <<< (FAILURE|ERROR)!$/ { left = ++failures <= 3 ? 20 : 0; frames = 0; if (left) print "" }
+    awk 'function flush(i) {
+            if (lines && ++failures <= 3)
+                for (i = 1; i <= lines; i++)
+                    if (i <= 6 || i > lines - 14) print (i == 1 ? "\n" : "") substr(kept[i], 1, 400)
+                    else if (i == 7) print "[...]"
+            lines = 0
+        }
+        FNR == 1 { flush(); failed = 0 }
+        / <<< (FAILURE|ERROR)!$/ { flush(); failed = 1; frames = 0 }
         /^\t*(Caused by|Suppressed): / { frames = 0 }
         /^$/ || /^\t+\.\.\. / || /^\t+at / && (!/io\.queztl\./ || /\.limits\./ || ++frames > 3) { next }
-        left > 0 { left--; print substr($0, 1, 400) }' "$@"
+        failed { kept[++lines] = $0 }
+        END { flush() }' "$@"
 }
 
 # Prints the most costly classes, the failures and the totals. Fails if no test has run.
