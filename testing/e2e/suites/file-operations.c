@@ -196,6 +196,21 @@ static int count_whole_lines(const char *path) {
     return count;
 }
 
+/* Overwrites the first byte of the kept file many times. */
+static int overwrite_often(void) {
+    for (int i = 0; i < 200; i++) {
+        if (pwrite(kept, "-", 1, 0) < 0) return -1;
+    }
+    return 0;
+}
+
+/* Overwrites another byte once, after a time that the number chooses. */
+static int overwrite_late(const char *path, int n) {
+    int file = open(path, O_WRONLY);
+    usleep(n);
+    return closing(file, (int) pwrite(file, "+", 1, 1));
+}
+
 static int set_capability(const char *path, unsigned n) {
     unsigned capabilities[] = {0x02000001, n, 0, 0, 0};
     return lsetxattr(path, "security.capability", capabilities, sizeof capabilities, 0);
@@ -251,6 +266,8 @@ static int perform(const char *what, const char *path, const char *word) {
     if (!strcmp(what, "add-often")) return add(path, atoi(word), 10) < 0 ? -1 : 0;
     if (!strcmp(what, "try-lock")) return try_lock(path, atoi(word));
     if (!strcmp(what, "append-lines")) return append_lines(path, atoi(word));
+    if (!strcmp(what, "overwrite-often")) return overwrite_often();
+    if (!strcmp(what, "overwrite-late")) return overwrite_late(path, atoi(word));
     if (!strcmp(what, "count-lines")) return count_whole_lines(path);
     if (!strcmp(what, "symlink")) return symlink(atoi(word) % 2 ? "one" : "other", path);
     if (!strcmp(what, "exchange")) return renameat2(AT_FDCWD, path, AT_FDCWD, word, RENAME_EXCHANGE);

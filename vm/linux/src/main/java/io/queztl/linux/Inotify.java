@@ -90,9 +90,11 @@ public final class Inotify implements AutoCloseable {
         return add(directory, CHANGES | ONLY_DIRECTORY | EXCLUDE_UNLINKED);
     }
 
-    /** Like {@link #add}, for the writes to a file, under any of its names or under none. */
+    /**
+     * Like {@link #add}, for the writes to a file and its writers' closes, under any name or none.
+     */
     public int addWrites(HostFolder.Inode file) {
-        return add(file, MODIFY);
+        return add(file, MODIFY | CLOSE_WRITE);
     }
 
     /**

@@ -44,7 +44,7 @@ final class CooperationSteps {
     /** Returns a few steps of one kind. */
     List<Step> next() {
         int who = random.nextInt(PROCESSES);
-        switch (random.nextInt(20)) {
+        switch (random.nextInt(22)) {
             case 0 -> appendAtOnce();
             case 1 -> addAtOnce();
             case 2, 3 -> storeWithoutLock();
@@ -52,6 +52,7 @@ final class CooperationSteps {
             case 6 -> add(who, "map /mapped");
             case 7, 8, 9 -> repeat(() -> add(random.nextInt(PROCESSES), "try-lock /held"));
             case 10, 11, 12, 13 -> repeat(this::useAclsOfHost);
+            case 14, 15 -> overwriteAtOnce();
             default -> repeat(this::changeOwners);
         }
         return take();
@@ -67,6 +68,24 @@ final class CooperationSteps {
         String lock = pick(LOCKS) + " " + number();
         addForAll(() -> "add-often " + lock);
         addLine(random.nextInt(PROCESSES), "add " + lock);
+    }
+
+    /** A write among a container's own, to a page that it then sends without a {@code read}. */
+    private void overwriteAtOnce() {
+        int busy = random.nextInt(1, PROCESSES);
+        int other = (busy + random.nextInt(1, PROCESSES)) % PROCESSES;
+        String look = "pages " + pick(SingleSteps.WAYS) + " -";
+        addLine(other, "unlink /busy -");
+        addLine(other, "write /busy text");
+        addLine(busy, "keep /busy -");
+        addLine(busy, look);
+        steps.add(
+                new Step(
+                        List.of(
+                                new Call(busy, "overwrite-often - -"),
+                                new Call(other, "overwrite-late /busy " + number()))));
+        addLine(busy, look);
+        addLine(busy, "keep /kept -");
     }
 
     private void addInTurn() {

@@ -54,7 +54,7 @@ class RandomFilesTest extends DockerFixture {
 
     @Test
     void randomSteps_giveTheResultsOfALocalFolder() throws Exception {
-        run(compile(), Seeds.seed("RandomFilesTest"), STEPS / 8);
+        run(compile(), Seeds.seed("RandomFilesTest"), STEPS / 9);
     }
 
     @Test
@@ -146,6 +146,7 @@ class RandomFilesTest extends DockerFixture {
             for (End how : End.values()) {
                 events.add(container -> restart(container, how));
             }
+            events.add(this::changeWhilePaused);
             events.add(this::copyIn);
             events.add(this::copyOut);
             if (small != null) {
@@ -224,6 +225,17 @@ class RandomFilesTest extends DockerFixture {
             }
             workers.start(container);
             workers.compare(container, "map /mapped " + random.nextInt(10_000));
+        }
+
+        /** The container's next line is already waiting when it resumes. */
+        private void changeWhilePaused(int container) throws Exception {
+            String look =
+                    "pages " + SingleSteps.WAYS.get(random.nextInt(SingleSteps.WAYS.size())) + " -";
+            workers.compare(container, "keep /kept -");
+            workers.compare(container, look);
+            workers.pause(container);
+            workers.compare(0, "write /kept " + random.nextInt(10_000));
+            workers.resume(container, look);
         }
 
         /** Docker replaces the file by a new one. */

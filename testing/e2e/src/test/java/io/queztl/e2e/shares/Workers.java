@@ -113,6 +113,20 @@ final class Workers implements AutoCloseable {
         oracles[who].destroyForcibly().waitFor();
     }
 
+    void pause(int who) throws Exception {
+        note("pause " + name(who));
+        docker.done("pause", name(who));
+    }
+
+    /** Sends a line to a paused container, resumes it, and compares its answer. */
+    void resume(int who, String line) throws Exception {
+        Step step = new Step(List.of(new Call(who, line)));
+        note(who + ": " + line + ", and then unpause");
+        send(step, shared);
+        docker.done("unpause", name(who));
+        assertThat(receive(step, shared)).as(this::history).isEqualTo(answers(step, oracles));
+    }
+
     /** Runs a line in one process and in its oracle, which must give the same answer. */
     void compare(int who, String line) throws Exception {
         compare(new Step(List.of(new Call(who, line))));
@@ -135,9 +149,17 @@ final class Workers implements AutoCloseable {
     }
 
     private List<String> answers(Step step, Process[] processes) throws Exception {
+        send(step, processes);
+        return receive(step, processes);
+    }
+
+    private static void send(Step step, Process[] processes) throws IOException {
         for (Call call : step.calls()) {
             processes[call.who()].outputWriter().append(call.line()).append('\n').flush();
         }
+    }
+
+    private List<String> receive(Step step, Process[] processes) throws Exception {
         List<String> answers = new ArrayList<>();
         for (Call call : step.calls()) {
             Process process = processes[call.who()];

@@ -52,11 +52,14 @@ public final class InputGate {
     }
 
     /** Sets the source of {@link #isGuestWorking}; it must not wait. */
-    public void watch(BooleanSupplier vcpus) {
-        working = vcpus;
+    public void watch(BooleanSupplier source) {
+        working = source;
     }
 
-    /** Whether a vCPU runs or waits for the host's CPU, so that a refresh may only be slow. */
+    /**
+     * Whether a vCPU runs or waits for the host's CPU or storage, so that a refresh may only be
+     * slow.
+     */
     public boolean isGuestWorking() {
         return working.getAsBoolean();
     }

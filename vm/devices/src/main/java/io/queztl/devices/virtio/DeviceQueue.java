@@ -37,6 +37,18 @@ final class DeviceQueue {
         }
     }
 
+    /** Whether a request is in flight, or another thread has the lock; does not wait. */
+    boolean isBusy() {
+        if (!lock.tryLock()) {
+            return true;
+        }
+        try {
+            return inFlight > 0;
+        } finally {
+            lock.unlock();
+        }
+    }
+
     /** Takes the lock, with no request in flight. */
     void lockIdle() {
         lock.lock();

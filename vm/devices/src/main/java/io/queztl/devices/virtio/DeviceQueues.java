@@ -84,6 +84,10 @@ final class DeviceQueues {
         return true;
     }
 
+    boolean isBusy() {
+        return Arrays.stream(all).anyMatch(DeviceQueue::isBusy);
+    }
+
     void unlock() {
         for (DeviceQueue q : all) {
             q.lock.unlock();

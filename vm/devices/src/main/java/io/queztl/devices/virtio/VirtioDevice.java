@@ -175,6 +175,11 @@ public abstract class VirtioDevice implements AutoCloseable {
         control.kickAll();
     }
 
+    /** Whether the host is working on a request; does not wait. */
+    public final boolean isBusy() {
+        return queues.isBusy();
+    }
+
     /** Waits for the requests in flight, for at most this time. */
     public final void awaitIdle(long nanos) {
         queues.awaitIdle(nanos);

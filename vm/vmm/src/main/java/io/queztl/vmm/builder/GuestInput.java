@@ -75,6 +75,11 @@ final class GuestInput {
         return !(device instanceof VirtioFs || device instanceof VirtioBlock);
     }
 
+    /** Whether a disk or a share is serving a request, for which a refresh may be waiting. */
+    boolean isStorageBusy() {
+        return devices.stream().anyMatch(device -> !waitsForRefresh(device) && device.isBusy());
+    }
+
     private boolean tryPass() {
         return gate.pass() || ended.getAsBoolean();
     }

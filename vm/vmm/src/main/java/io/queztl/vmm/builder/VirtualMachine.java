@@ -113,7 +113,8 @@ public final class VirtualMachine implements AutoCloseable {
         this.accelerator = accelerator;
         events = new VcpuEvents(board);
         vcpus = board.cpus.stream().map(cpu -> new VcpuThread(cpu, events)).toList();
-        board.inputGate.watch(() -> vcpus.stream().anyMatch(VcpuThread::isWorking));
+        board.inputGate.watch(() ->
+                vcpus.stream().anyMatch(VcpuThread::isWorking) || board.input.isStorageBusy());
         for (VcpuThread vcpu : vcpus) {
             if (trace != null) {
                 vcpu.trace(v -> trace.accept(InstructionTrace.line(v)));

@@ -207,6 +207,11 @@ final class FolderWatch implements AutoCloseable {
         return writtenByOthers.contains(id);
     }
 
+    /** Whether an open file is watched. */
+    synchronized boolean hasOpened(int id) {
+        return opened.contains(id);
+    }
+
     synchronized void removeFile(int id) {
         writtenByOthers.remove(id);
         if (opened.remove(id) && !delegated.contains(id)) {
@@ -261,12 +266,25 @@ final class FolderWatch implements AutoCloseable {
         }
     }
 
+    /** See {@link OwnChange#expectOneWrite}; it follows {@link #expect}. */
+    synchronized void expectOneWrite() {
+        if (changing) {
+            own.expectOneWrite();
+        }
+    }
+
     /** Reads and drops the events that a request has caused; returns false if it expected none. */
     synchronized boolean endRequest(boolean succeeded) {
         if (!changing) {
             return false;
         }
         poll();
+        int written = own.writtenFile();
+        // A refresh writes dirty pages back, which must not cause the next refresh.
+        boolean shared = writtenByOthers.contains(written) && !outdated.isRefreshing(written);
+        if (opened.contains(written) && (shared || own.isUncounted())) {
+            outdate(written); // The event may stand for another process's write, too.
+        }
         own.end(succeeded, this::report);
         changing = false;
         if (!ownChanges && inotify != null) {
@@ -322,7 +340,8 @@ final class FolderWatch implements AutoCloseable {
             if (event.is(Inotify.MODIFY) && opened.contains(id)) {
                 writtenByOthers.add(id);
             }
-            if (event.is(Inotify.MODIFY) || delegated.contains(id)) {
+            // A close covers writes that had no event of their own, such as stores to a mapping.
+            if (event.is(Inotify.MODIFY | Inotify.CLOSE_WRITE) || delegated.contains(id)) {
                 fileChanged(id);
             }
         } else if (id == 0 || id == FuseLayout.ROOT_ID || !event.name().isEmpty()) {

@@ -210,6 +210,9 @@ final class FuseFiles {
         } else if (announced) {
             complete = s.appends.add(handle, r.thread, list);
         } else if (written > 0) {
+            if (!append) {
+                s.cache.beforeOneWrite(handle.node);
+            }
             written =
                     file.data()
                             .write(

@@ -143,6 +143,21 @@ final class GuestCache {
         }
     }
 
+    /**
+     * The request writes to a file with one system call. Another process's write at the same moment
+     * shows only if the file's directory is watched, too; no process opens a file that has none.
+     */
+    void beforeOneWrite(int node) {
+        if (!nodes.tree.isRemoved(node) && watch.hasOpened(nodes.id(node))) {
+            int directory = nodes.tree.parent(node);
+            int id = nodes.id(directory);
+            if (id != 0 && !watch.has(id) && share.folder().onlyName() == null) {
+                watchAtPath(directory);
+            }
+            watch.expectOneWrite();
+        }
+    }
+
     /** A node was found at its place; returns a status from after its watch has begun. */
     FileStatus found(int node, Inode file, FileStatus status) {
         boolean noticed = !nodes.tree.isRemoved(node) && isTracked(nodes.tree.parent(node));

@@ -63,6 +63,10 @@ final class OutdatedFiles implements InputGate.Refresh {
         return waiting.contains(id) || round.contains(id);
     }
 
+    synchronized boolean isRefreshing(int id) {
+        return id == current;
+    }
+
     /** Whether there is an agent, and it has nothing to do. */
     synchronized boolean isIdle() {
         return hasAgent && !inRound && waiting.isEmpty();

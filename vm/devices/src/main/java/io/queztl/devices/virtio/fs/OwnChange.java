@@ -8,6 +8,9 @@ import java.util.function.ObjIntConsumer;
 /**
  * Tells the inotify events of the request that is being served from those that other processes
  * cause meanwhile. An event names no process, so it is compared by its watch, name and kind.
+ *
+ * <p>inotify merges an event with the last in its queue if they are equal. But a write to a watched
+ * file in a watched directory causes two different events, so such writes can be counted.
  */
 final class OwnChange {
     /** In place of a node ID: any directory. */
@@ -19,10 +22,16 @@ final class OwnChange {
 
     private record Expected(int id, String name, int kinds) {}
 
-    private record Claimed(Inotify.Event event, int id) {}
+    private record Claimed(Inotify.Event event, int id) {
+        /** Whether it is a write, as a directory reports it with a name, or a file without. */
+        boolean isWrite(boolean named) {
+            return event.is(Inotify.MODIFY) && event.name().isEmpty() != named;
+        }
+    }
 
     private final List<Expected> expected = new ArrayList<>();
     private final List<Claimed> claimed = new ArrayList<>();
+    private boolean oneWrite;
 
     /**
      * Adds events that the request is about to cause.
@@ -32,6 +41,11 @@ final class OwnChange {
      */
     void expect(int id, String name, int kinds) {
         expected.add(new Expected(id, name, kinds));
+    }
+
+    /** The request writes with one system call, so any further write is another process's. */
+    void expectOneWrite() {
+        oneWrite = true;
     }
 
     /** Returns whether an event is taken for the request's own. */
@@ -49,12 +63,41 @@ final class OwnChange {
         return false;
     }
 
-    /** Ends the request. If it has failed, another process was first, and has caused the events. */
+    /** The ID of the watched file to which the request has written, or 0. */
+    int writtenFile() {
+        for (Claimed each : claimed) {
+            if (each.isWrite(false)) {
+                return each.id;
+            }
+        }
+        return 0;
+    }
+
+    /**
+     * Whether writes were to be counted, but the directory's event that separates them is missing.
+     */
+    boolean isUncounted() {
+        return oneWrite && writes(true) == 0;
+    }
+
+    private int writes(boolean named) {
+        int count = 0;
+        for (Claimed each : claimed) {
+            count += each.isWrite(named) ? 1 : 0;
+        }
+        return count;
+    }
+
+    /**
+     * Ends the request. Another process has caused the events, or some of them, if the request has
+     * failed or there are too many.
+     */
     void end(boolean succeeded, ObjIntConsumer<Inotify.Event> others) {
-        if (!succeeded) {
+        if (!succeeded || oneWrite && Math.max(writes(true), writes(false)) > 1) {
             claimed.forEach(each -> others.accept(each.event, each.id));
         }
         claimed.clear();
         expected.clear();
+        oneWrite = false;
     }
 }

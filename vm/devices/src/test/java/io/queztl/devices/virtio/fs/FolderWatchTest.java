@@ -1,5 +1,6 @@
 package io.queztl.devices.virtio.fs;
 
+import static java.nio.file.StandardOpenOption.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.devices.share.InputGate;
@@ -7,6 +8,7 @@ import io.queztl.linux.HostFolder;
 import io.queztl.linux.HostFolder.Entry;
 import io.queztl.linux.Inotify;
 import io.queztl.testkit.time.ManualTimers;
+import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -18,12 +20,12 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** What the host changes during a request of the guest is not taken for the guest's change. */
 class FolderWatchTest {
-    private static final int OUT = 2, SOURCE = 3;
+    private static final int OUT = 2, SOURCE = 3, FILE = 4;
 
     @TempDir Path folder = Path.of("");
     private final InputGate gate = new InputGate(new ManualTimers());
-    private final FolderWatch watch =
-            new FolderWatch(new Leases(gate), new OutdatedFiles(gate, () -> {}));
+    private final OutdatedFiles outdated = new OutdatedFiles(gate, () -> {});
+    private final FolderWatch watch = new FolderWatch(new Leases(gate), outdated);
     private final List<String> reported = new ArrayList<>();
 
     private static String event(int id, int kind) {
@@ -65,6 +67,45 @@ class FolderWatchTest {
                         event(SOURCE, Inotify.MODIFY),
                         event(SOURCE, Inotify.CLOSE_WRITE),
                         event(OUT, Inotify.DELETE));
+    }
+
+    /** Serves a request for one write, during which the open file is written several times. */
+    private boolean isOutdatedAfter(int writes) throws Exception {
+        try (HostFolder opened = FuseFixture.open(folder.resolve(Integer.toString(OUT)));
+                Entry entry = opened.find("index.js");
+                OutputStream out = Files.newOutputStream(file(OUT), WRITE)) {
+            watch.poll();
+            watch.addFile(FILE, entry);
+            outdated.remove(FILE);
+            watch.expect(FILE, "", Inotify.MODIFY);
+            watch.expect(OUT, "index.js", Inotify.MODIFY);
+            watch.expectOneWrite();
+            for (int i = 0; i < writes; i++) {
+                out.write(i);
+            }
+            watch.endRequest(true);
+            return outdated.has(FILE);
+        }
+    }
+
+    @Test
+    void writeAtTheMomentOfTheGuests_outdatesTheFile_andSoDoAllLaterOnes() throws Exception {
+        assertThat(isOutdatedAfter(1)).isFalse();
+        assertThat(isOutdatedAfter(2)).isTrue();
+        assertThat(isOutdatedAfter(1)).isTrue();
+    }
+
+    @Test
+    void closeByAnotherWriter_outdatesTheFile() throws Exception {
+        assertThat(isOutdatedAfter(1)).isFalse();
+        watch.poll();
+        assertThat(outdated.has(FILE)).isTrue();
+    }
+
+    @Test
+    void writesThatCannotBeCounted_outdateTheFile() throws Exception {
+        watch.remove(OUT);
+        assertThat(isOutdatedAfter(1)).isTrue();
     }
 
     @Test

@@ -261,6 +261,8 @@ class FuseRefreshTest extends FuseFixture {
         submit(WAITER, next());
         long handle = ok(OPEN, node, O_RDWR, 0).getLong();
         ok(WRITE, node, handle, 7L, 1, 0, 0L, O_APPEND, 0, new byte[1]);
+        ok(WRITE, node, handle, 0L, 1, 0, 0L, 0, 0, new byte[1]);
+        assertThat(admitsInput()).isTrue();
         ok(RELEASE, node, handle);
         ok(RELEASE, node, ok(OPEN, node, 0, 0).getLong());
         Files.writeString(shared.resolve("file"), "other");
