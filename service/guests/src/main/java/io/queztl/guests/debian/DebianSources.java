@@ -2,6 +2,7 @@ package io.queztl.guests.debian;
 
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostProgram;
+import io.queztl.guests.mirror.Repository;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -25,10 +26,9 @@ public record DebianSources(List<String> lines, List<String> proxies) {
     private static final List<String> SUITES =
             List.of(RELEASE, RELEASE + "-updates", RELEASE + "-security");
     private static final List<String> SERVERS =
-            List.of(
-                    "deb http://deb.debian.org/debian bookworm main",
-                    "deb http://deb.debian.org/debian bookworm-updates main",
-                    "deb http://deb.debian.org/debian-security bookworm-security main");
+            Repository.DEBIAN.stream()
+                    .map(each -> "deb %s %s main".formatted(each.uri(), each.suite()))
+                    .toList();
     private static final int SECONDS = 60;
 
     /** Queries the host's apt. */

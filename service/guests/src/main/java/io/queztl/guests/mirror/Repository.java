@@ -21,6 +21,13 @@ import java.util.stream.Stream;
  */
 public record Repository(
         String uri, String suite, List<String> components, String signedBy, boolean checksExpiry) {
+    /** Debian 12 on Debian's own servers. */
+    public static final List<Repository> DEBIAN =
+            List.of(
+                    ofDebian("debian", "bookworm"),
+                    ofDebian("debian", "bookworm-updates"),
+                    ofDebian("debian-security", "bookworm-security"));
+
     static final String ARCHITECTURE = "amd64";
 
     private static final Pattern LINE =
@@ -29,6 +36,10 @@ public record Repository(
     /** The files of {@code /etc/apt} in which Debian and Ubuntu name their own mirrors. */
     private static final List<String> OWN_FILES =
             List.of("sources.list", "debian.sources", "ubuntu.sources");
+
+    private static Repository ofDebian(String archive, String suite) {
+        return new Repository("http://deb.debian.org/" + archive, suite, List.of("main"), "", true);
+    }
 
     /**
      * Reads a host's sources: the distribution's own, or if there are none, all others.

@@ -189,7 +189,7 @@ public final class Export {
     /** A kernel that came from another node has no record of its packages. */
     private void writeKernel(StockGuest.Flavour flavour, Path folder) throws IOException {
         if (!StockGuest.export(cache, flavour, folder, progress)) {
-            StockGuest.fetch(packages(), folder, flavour, progress);
+            StockGuest.fetch(cache, folder, flavour, progress);
         }
     }
 

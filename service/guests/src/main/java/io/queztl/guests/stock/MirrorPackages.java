@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Packages without apt: from the mirror that the user names, or those that sources files name. */
+/** Packages without apt: from the user's mirror, those that sources files name, or Debian's. */
 final class MirrorPackages implements PackageSource {
     /** The environment variable that names the root of a Debian mirror. */
     static final String VARIABLE = "QUEZTL_PACKAGE_MIRROR";
@@ -26,40 +26,51 @@ final class MirrorPackages implements PackageSource {
     private final String advice;
     private @Nullable PackageIndex index;
 
-    MirrorPackages(Path folder, AptSources sources, Home home, Consumer<String> progress)
+    private MirrorPackages(
+            Path folder,
+            List<Repository> repositories,
+            String advice,
+            Home home,
+            Consumer<String> progress)
             throws IOException {
-        this(folder, sources, Path.of("/etc/apt"), home, progress);
+        this.folder = Files.createDirectories(folder);
+        this.repositories = repositories;
+        this.advice = advice;
+        this.home = home;
+        this.progress = progress;
     }
 
     /**
-     * Selects the repositories.
+     * Selects the repositories: those that the user names, or the host's, or else Debian's.
      *
      * @param hostSources the folder of the host's sources files
-     * @throws AptException if no mirror is named
      */
-    MirrorPackages(
+    static MirrorPackages open(
             Path folder, AptSources sources, Path hostSources, Home home, Consumer<String> progress)
             throws IOException {
-        this.folder = Files.createDirectories(folder);
-        this.home = home;
-        this.progress = progress;
-        Path file = sources.file();
-        String nameOne = "set %s to the URL of a Debian mirror".formatted(VARIABLE);
-        if (file != null) {
-            repositories = Repository.read(file);
-            advice = "check the mirrors in " + file;
-        } else if (!named(home).isEmpty()) {
-            repositories = List.of(new Repository(named(home), SUITE, List.of("main"), "", true));
-            advice = "check the network and " + VARIABLE;
-        } else {
-            repositories = Repository.ofHost(hostSources);
-            advice = nameOne;
+        if (sources.file() instanceof Path file) {
+            List<Repository> listed = Repository.read(file);
+            String advice = "check the mirrors in " + file;
+            if (listed.isEmpty()) {
+                throw new AptException("the sources name no x86-64 packages", advice);
+            }
+            return new MirrorPackages(folder, listed, advice, home, progress);
         }
-        if (repositories.isEmpty()) {
-            throw file == null
-                    ? new AptException("this host has no apt-get, and no mirror is set", nameOne)
-                    : new AptException("the sources name no x86-64 packages", advice);
+        if (!named(home).isEmpty()) {
+            Repository mirror = new Repository(named(home), SUITE, List.of("main"), "", true);
+            return new MirrorPackages(
+                    folder, List.of(mirror), "check the network and " + VARIABLE, home, progress);
         }
+        List<Repository> own = Repository.ofHost(hostSources);
+        return ofServers(folder, own.isEmpty() ? Repository.DEBIAN : own, home, progress);
+    }
+
+    /** Uses repositories that the user has not named. */
+    static MirrorPackages ofServers(
+            Path folder, List<Repository> servers, Home home, Consumer<String> progress)
+            throws IOException {
+        String advice = "check the network, or set %s to the URL of a Debian mirror".formatted(VARIABLE);
+        return new MirrorPackages(folder, servers, advice, home, progress);
     }
 
     /** Returns the mirror that the user has named, or an empty string. */

@@ -23,7 +23,7 @@ public interface PackageSource {
             throws IOException {
         return MirrorPackages.named(home).isEmpty() && HostProgram.find("apt-get", home) != null
                 ? new Apt(folder, sources, home, progress)
-                : new MirrorPackages(folder, sources, home, progress);
+                : MirrorPackages.open(folder, sources, Path.of("/etc/apt"), home, progress);
     }
 
     /**

@@ -194,7 +194,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         }
         Path work = WorkFolder.make(folder, "apt");
         try {
-            PackageSource packages = PackageSource.open(work, sources, cache.home(), _ -> {});
+            PackageSource packages = packagesFor(folder, work, sources, cache.home(), _ -> {});
             String newest = newestPackage(packages, Flavour.CLOUD, folder);
             return "the package sources list %s %s and %s, which the first run downloads"
                     .formatted(
@@ -334,6 +334,15 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         }
     }
 
+    /** A folder that has Ubuntu's kernel keeps that, because stored VMs boot from it. */
+    private static PackageSource packagesFor(
+            Path folder, Path work, AptSources sources, Home home, Consumer<String> progress)
+            throws IOException {
+        return readAny(folder) instanceof StockGuest cached && cached.release.endsWith("-generic")
+                ? PackageSource.open(work, sources, home, progress)
+                : KernelSources.OF_HOST.open(work, sources, home, progress);
+    }
+
     /**
      * Returns the package that depends on the newest kernel. Debian 12 has 6.12 beside its default
      * of 6.1, which takes a page fault for each 4 KiB of a small heap. A folder that has 6.1 keeps
@@ -357,7 +366,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
             throws IOException {
         Path downloads = WorkFolder.make(folder, "apt");
         try {
-            PackageSource packages = PackageSource.open(downloads, sources, home, progress);
+            PackageSource packages = packagesFor(folder, downloads, sources, home, progress);
             String newest = newestPackage(packages, flavour, folder);
             adopt(folder, work -> download(packages, newest, work, progress));
         } finally {
@@ -371,10 +380,17 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
 
     /** Downloads the newest kernel of a flavour and busybox into the empty folder of an export. */
     public static void fetch(
-            PackageSource packages, Path folder, Flavour flavour, Consumer<String> progress)
+            CacheFolder cache, Path folder, Flavour flavour, Consumer<String> progress)
             throws IOException {
-        String newest = newestPackage(packages, flavour, folder);
-        Files.delete(download(packages, newest, folder, progress).unpacked());
+        Path downloads = WorkFolder.make(cache.folder("export"), "apt");
+        try {
+            Home home = cache.home();
+            PackageSource packages = packagesFor(folder, downloads, AptSources.of(home), home, progress);
+            String newest = newestPackage(packages, flavour, folder);
+            Files.delete(download(packages, newest, folder, progress).unpacked());
+        } finally {
+            FileTrees.deleteQuietly(downloads);
+        }
     }
 
     /** Fills an empty folder. */

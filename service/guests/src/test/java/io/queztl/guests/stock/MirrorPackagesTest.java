@@ -9,6 +9,7 @@ import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.guests.debian.DebianImage;
 import io.queztl.guests.offline.Export;
+import io.queztl.guests.mirror.Repository;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -258,22 +259,57 @@ class MirrorPackagesTest {
     }
 
     @Test
-    void hostsSources_areUsed_andWithoutThemTheErrorNamesTheSetting() throws Exception {
+    void hostsSources_areUsed() throws Exception {
         Path etc = folder.resolve("etc");
         Files.createDirectories(etc.resolve("sources.list.d"));
         AptSources none = new AptSources(null, "");
-        assertThatThrownBy(() -> new MirrorPackages(folder, none, etc, cache().home(), _ -> {}))
-                .isInstanceOfSatisfying(
-                        AptException.class,
-                        e -> assertThat(e.advice()).startsWith("set QUEZTL_PACKAGE_MIRROR"));
         Files.copy(folder.resolve("test.sources"), etc.resolve("sources.list.d/debian.sources"));
         Files.writeString(
                 etc.resolve("sources.list.d/vendor.list"), "deb " + mirror.url() + " vendor main");
         PackageSource packages =
-                new MirrorPackages(folder, none, etc, cache().home(), progress::add);
+                MirrorPackages.open(folder, none, etc, cache().home(), progress::add);
         assertThat(packages.version(packages.update(List.of("other", KERNEL))))
                 .isEqualTo("6.1.9-1");
         assertThat(progress).noneMatch(line -> line.contains("vendor"));
+    }
+
+    /** Opens the kernel's source on a host whose mirror on loopback stands for Debian's servers. */
+    private PackageSource kernelSource(String osRelease) throws IOException {
+        return new KernelSources(
+                        Files.writeString(folder.resolve("os-release"), osRelease),
+                        Repository.read(folder.resolve("test.sources")))
+                .open(folder.resolve("work"), new AptSources(null, ""), cache().home(), progress::add);
+    }
+
+    private void installApt() throws IOException {
+        Files.createSymbolicLink(folder.resolve("apt-get"), Path.of("/bin/false"));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"ID=ubuntu\nID_LIKE=debian\n", "ID=debian\nVERSION_ID=\"11\"\n", ""})
+    void otherHostThanTheTestedDebian_takesTheKernelFromDebiansServers(String osRelease)
+            throws Exception {
+        installApt();
+        assertThat(kernelSource(osRelease).version(KERNEL)).isEqualTo("6.1.9-1");
+    }
+
+    @Test
+    void testedDebian_usesItsOwnApt() throws Exception {
+        installApt();
+        assertThat(kernelSource("ID=debian\nVERSION_ID=\"13\"\n")).isInstanceOf(Apt.class);
+        assertThat(progress).isEmpty();
+    }
+
+    @Test
+    void withoutDebiansServers_theHostsAptIsUsed_orTheErrorNamesTheSetting() throws Exception {
+        trust("rsa.gpg", "gone");
+        assertThatThrownBy(() -> kernelSource("ID=fedora\n"))
+                .isInstanceOfSatisfying(
+                        AptException.class,
+                        e -> assertThat(e.advice()).contains("set QUEZTL_PACKAGE_MIRROR"));
+        installApt();
+        assertThat(kernelSource("ID=ubuntu\n")).isInstanceOf(Apt.class);
+        assertThat(progress.getLast()).contains("this host's apt sources");
     }
 
     @Test
