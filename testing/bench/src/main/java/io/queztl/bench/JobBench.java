@@ -71,6 +71,9 @@ final class JobBench {
 
     private void startEngines(CacheFolder cache) throws IOException, InterruptedException {
         load(JobEngine.queztl(folder));
+        if (options.against() instanceof Path checkout) {
+            load(JobEngine.other(folder, checkout));
+        }
         if (!Tool.exists("podman")) {
             System.out.println("There is no podman to compare with; './dev deps' installs it.");
             return;

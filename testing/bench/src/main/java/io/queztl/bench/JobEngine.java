@@ -34,16 +34,29 @@ final class JobEngine implements AutoCloseable {
 
     /** Starts the daemon of the checkout in the working directory. */
     static JobEngine queztl(Path parent) throws IOException {
-        Path folder = folder(parent, "queztl");
-        ProcessBuilder daemon =
-                new ProcessBuilder(Path.of("queztl").toAbsolutePath().toString(), "daemon");
+        return checkout(
+                "queztl",
+                parent,
+                new ProcessBuilder(Path.of("queztl").toAbsolutePath().toString(), "daemon"));
+    }
+
+    /** Starts the daemon of another checkout. It has its own cache, whose formats may differ. */
+    static JobEngine other(Path parent, Path checkout) throws IOException, InterruptedException {
+        String cache = "XDG_CACHE_HOME=" + checkout.resolve("target/bench-cache");
+        String launcher = checkout.resolve("queztl").toString();
+        Tool.run(List.of("env", cache, launcher, "run", "--exec", "true"));
+        return checkout("other", parent, new ProcessBuilder("env", cache, launcher, "daemon"));
+    }
+
+    private static JobEngine checkout(String name, Path parent, ProcessBuilder daemon)
+            throws IOException {
+        Path folder = folder(parent, name);
         daemon.environment().put("XDG_DATA_HOME", folder.resolve("data").toString());
         daemon.environment().put("XDG_RUNTIME_DIR", folder.toString());
-        // Its image store is the user's.
+        // Its image store outlives the run.
         String cleanUp =
                 "docker images -q 'localhost/queztl-job*' | sort -u | xargs -r docker rmi -f";
-        return new JobEngine(
-                "queztl", folder, folder.resolve("queztl/docker-engine"), daemon, cleanUp);
+        return new JobEngine(name, folder, folder.resolve("queztl/docker-engine"), daemon, cleanUp);
     }
 
     /** Starts the daemon of a package, for a user who has no cache yet. */

@@ -31,6 +31,7 @@ import org.jspecify.annotations.Nullable;
  * @param dsm measure page faults between nodes instead
  * @param jobs measure whole jobs through the docker client instead
  * @param cold which of those to measure on a new installation, too
+ * @param against another checkout of Queztl that runs the warm jobs, too; null for none
  * @param soakMinutes how long to repeat the suite under Queztl; 0 to compare instead
  * @param verbose print what the guests print
  */
@@ -53,6 +54,7 @@ record Options(
         boolean dsm,
         boolean jobs,
         Pattern cold,
+        @Nullable Path against,
         int soakMinutes,
         boolean verbose) {
     static final String USAGE =
@@ -66,6 +68,7 @@ record Options(
                                 beside podman and gVisor; warm, and on a new installation
               --warm-jobs       only the warm ones, which takes a fraction of the time
               --cold-only REGEX on a new installation, only the jobs whose names it matches
+              --against FOLDER  run the warm jobs under another checkout of Queztl, too
               --large           only the large programs: compilers, runtimes and servers, each once
                                 from a cold start
               --small           only the small programs, which are warmed up, and the boots
@@ -120,6 +123,7 @@ record Options(
         boolean dsm = false;
         boolean jobs = false;
         Pattern cold = Pattern.compile("");
+        Path against = null;
         int soak = 0;
         boolean verbose = false;
         List<String> left = new ArrayList<>(arguments);
@@ -128,6 +132,7 @@ record Options(
             switch (option) {
                 case "--only" -> only = pattern(option, value(option, left));
                 case "--cold-only" -> cold = pattern(option, value(option, left));
+                case "--against" -> against = Path.of(value(option, left)).toAbsolutePath();
                 case "--io" -> io = true;
                 case "--rbd" -> rbd = true;
                 case "--restore" -> restore = true;
@@ -171,6 +176,9 @@ record Options(
         if (platforms.isEmpty() || !small && !large || !queztl && soak > 0 || kinds) {
             throw new IllegalArgumentException("these options leave nothing to run");
         }
+        if (against != null && !jobs) {
+            throw new IllegalArgumentException("--against needs --jobs or --warm-jobs");
+        }
         return new Options(
                 only,
                 repeats > 0 ? repeats : quick || soak > 0 ? 1 : 3,
@@ -190,6 +198,7 @@ record Options(
                 dsm,
                 jobs,
                 cold,
+                against,
                 soak,
                 verbose);
     }
