@@ -69,7 +69,8 @@ final class MirrorPackages implements PackageSource {
     static MirrorPackages ofServers(
             Path folder, List<Repository> servers, Home home, Consumer<String> progress)
             throws IOException {
-        String advice = "check the network, or set %s to the URL of a Debian mirror".formatted(VARIABLE);
+        String advice =
+                "check the network, or set %s to the URL of a Debian mirror".formatted(VARIABLE);
         return new MirrorPackages(folder, servers, advice, home, progress);
     }
 

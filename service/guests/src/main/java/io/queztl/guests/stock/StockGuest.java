@@ -385,7 +385,8 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         Path downloads = WorkFolder.make(cache.folder("export"), "apt");
         try {
             Home home = cache.home();
-            PackageSource packages = packagesFor(folder, downloads, AptSources.of(home), home, progress);
+            PackageSource packages =
+                    packagesFor(folder, downloads, AptSources.of(home), home, progress);
             String newest = newestPackage(packages, flavour, folder);
             Files.delete(download(packages, newest, folder, progress).unpacked());
         } finally {

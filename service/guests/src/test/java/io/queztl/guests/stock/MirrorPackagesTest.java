@@ -8,8 +8,8 @@ import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.guests.debian.DebianImage;
-import io.queztl.guests.offline.Export;
 import io.queztl.guests.mirror.Repository;
+import io.queztl.guests.offline.Export;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -278,7 +278,11 @@ class MirrorPackagesTest {
         return new KernelSources(
                         Files.writeString(folder.resolve("os-release"), osRelease),
                         Repository.read(folder.resolve("test.sources")))
-                .open(folder.resolve("work"), new AptSources(null, ""), cache().home(), progress::add);
+                .open(
+                        folder.resolve("work"),
+                        new AptSources(null, ""),
+                        cache().home(),
+                        progress::add);
     }
 
     private void installApt() throws IOException {
