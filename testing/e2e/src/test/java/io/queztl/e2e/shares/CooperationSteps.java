@@ -35,6 +35,8 @@ final class CooperationSteps {
         for (String folder : List.of("/lock-folder", "/held", "/team", "/owned")) {
             add(0, "mkdir " + folder);
         }
+        // If processes raced to create it, its mode would depend on the winner's umask.
+        add(0, "write /lock");
         for (int who = 0; who < PROCESSES; who++) {
             add(who, "map /mapped");
         }
