@@ -115,7 +115,7 @@ abstract class BackupFixture {
                                 "serve",
                                 "s3",
                                 "--config=",
-                                "--dir-cache-time=0s",
+                                "--dir-cache-time=100ms", // with 0 it spins
                                 "--etag-hash=", // it would hash a whole file for each request
                                 "--addr",
                                 address,
