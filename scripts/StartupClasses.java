@@ -1,5 +1,5 @@
-import java.io.BufferedOutputStream;
 import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.lang.classfile.ClassFile;
@@ -7,11 +7,16 @@ import java.lang.classfile.ClassFileVersion;
 import java.lang.classfile.ClassHierarchyResolver;
 import java.lang.classfile.ClassTransform;
 import java.lang.classfile.CodeTransform;
+import java.net.URL;
+import java.net.URLClassLoader;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.LocalDateTime;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import java.util.zip.Deflater;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipFile;
@@ -19,10 +24,10 @@ import java.util.zip.ZipOutputStream;
 
 /**
  * Rewrites the classes in jars that would slow each start of a JVM. The result depends only on the
- * jar.
+ * jars.
  *
  * <p>The AOT cache takes no class from before Java 6, as picocli's are, so these get a newer
- * version. Records get {@link RecordMethods}.
+ * version. Records get {@link RecordMethods}, and switches {@link TypeSwitches}.
  */
 final class StartupClasses {
     private static final LocalDateTime TIME = LocalDateTime.of(2026, 1, 1, 0, 0);
@@ -30,6 +35,12 @@ final class StartupClasses {
     private StartupClasses() {}
 
     public static void main(String[] jars) throws IOException {
+        // Stack maps need to know what extends what.
+        ClassFile compiler =
+                ClassFile.of(
+                        ClassFile.ClassHierarchyResolverOption.of(
+                                hierarchy(Path.of(jars[0]).getParent())));
+        Map<Path, byte[]> rewritten = new LinkedHashMap<>();
         for (String jar : jars) {
             Map<String, byte[]> files = new LinkedHashMap<>();
             try (ZipFile zip = new ZipFile(jar)) {
@@ -38,8 +49,24 @@ final class StartupClasses {
                     files.put(entry.getName(), content);
                 }
             }
-            rewrite(Path.of(jar), files);
+            rewritten.put(Path.of(jar), rewrite(compiler, files));
         }
+        // Not earlier, since the compiler reads these files.
+        for (Map.Entry<Path, byte[]> jar : rewritten.entrySet()) {
+            Files.write(jar.getKey(), jar.getValue());
+        }
+    }
+
+    /** Knows the JDK's classes, and those of all jars beneath a folder. */
+    private static ClassHierarchyResolver hierarchy(Path folder) throws IOException {
+        List<URL> urls = new ArrayList<>();
+        try (Stream<Path> all = Files.walk(folder)) {
+            for (Path jar : all.filter(file -> file.toString().endsWith(".jar")).sorted().toList()) {
+                urls.add(jar.toUri().toURL());
+            }
+        }
+        return ClassHierarchyResolver.ofResourceParsing(new URLClassLoader(urls.toArray(URL[]::new)))
+                .cached();
     }
 
     private static boolean isOld(String name, byte[] content) throws IOException {
@@ -49,19 +76,7 @@ final class StartupClasses {
                         < ClassFile.JAVA_6_VERSION;
     }
 
-    private static void rewrite(Path jar, Map<String, byte[]> files) throws IOException {
-        // Stack maps need to know what extends what.
-        ClassHierarchyResolver own =
-                ClassHierarchyResolver.ofResourceParsing(
-                        type -> {
-                            String name = type.descriptorString();
-                            byte[] file = files.get(name.substring(1, name.length() - 1) + ".class");
-                            return file == null ? null : new ByteArrayInputStream(file);
-                        });
-        ClassFile compiler =
-                ClassFile.of(
-                        ClassFile.ClassHierarchyResolverOption.of(
-                                own.orElse(ClassHierarchyResolver.defaultResolver())));
+    private static byte[] rewrite(ClassFile compiler, Map<String, byte[]> files) throws IOException {
         ClassTransform transform =
                 ClassTransform.transformingMethodBodies(CodeTransform.ACCEPT_ALL)
                         .andThen((builder, element) -> {
@@ -71,8 +86,8 @@ final class StartupClasses {
                                 builder.with(element);
                             }
                         });
-        try (ZipOutputStream out =
-                new ZipOutputStream(new BufferedOutputStream(Files.newOutputStream(jar)))) {
+        ByteArrayOutputStream jar = new ByteArrayOutputStream();
+        try (ZipOutputStream out = new ZipOutputStream(jar)) {
             out.setLevel(Deflater.BEST_SPEED);
             for (Map.Entry<String, byte[]> file : files.entrySet()) {
                 ZipEntry entry = new ZipEntry(file.getKey());
@@ -82,10 +97,11 @@ final class StartupClasses {
                 if (isOld(file.getKey(), content)) {
                     content = compiler.transformClass(compiler.parse(content), transform);
                 } else if (file.getKey().endsWith(".class")) {
-                    content = RecordMethods.inline(compiler, content);
+                    content = TypeSwitches.inline(compiler, RecordMethods.inline(compiler, content));
                 }
                 out.write(content);
             }
         }
+        return jar.toByteArray();
     }
 }

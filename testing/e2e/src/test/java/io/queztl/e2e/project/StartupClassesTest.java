@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.Tool;
+import java.lang.reflect.Method;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.nio.file.Path;
@@ -12,8 +13,10 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The methods that the build writes into records, against those that the JVM generates. */
-class RecordMethodsTest {
+/**
+ * The methods that the build writes for records and switches, against those that the JVM generates.
+ */
+class StartupClassesTest {
     public record Sample(
             boolean z,
             byte b,
@@ -24,7 +27,20 @@ class RecordMethodsTest {
             float f,
             double d,
             @Nullable String text,
-            int[] array) {}
+            int[] array) {
+        /** The guards make the search continue after a case that has matched. */
+        public static int kind(@Nullable Object value) {
+            return switch (value) {
+                case null -> 0;
+                case String text when text.equals("b") -> 1;
+                case Integer number when number < 0 -> 2;
+                case int[] numbers when numbers.length == 0 -> 3;
+                case CharSequence _, Character _ -> 4;
+                case Number _ -> 5;
+                default -> 6;
+            };
+        }
+    }
 
     /** Three values for each component. */
     private static final @Nullable Object[][] VALUES = {
@@ -45,7 +61,7 @@ class RecordMethodsTest {
     }
 
     @Test
-    void equalsAndHashCode_agreeWithTheJvms(@TempDir Path folder) throws Exception {
+    void equalsHashCodeAndSwitches_agreeWithTheJvms(@TempDir Path folder) throws Exception {
         String tools = System.getProperty("java.home") + "/bin/";
         Path jar = folder.resolve("sample.jar");
         String name = Sample.class.getName();
@@ -66,6 +82,14 @@ class RecordMethodsTest {
                 .containsOnlyOnce("invokedynamic");
         try (URLClassLoader loader = new URLClassLoader(new URL[] {jar.toUri().toURL()}, null)) {
             Class<?> rewritten = loader.loadClass(name);
+            Method kind = rewritten.getMethod("kind", Object.class);
+            for (@Nullable Object[] row : VALUES) {
+                for (Object value : row) {
+                    assertThat(kind.invoke(null, value))
+                            .as("%s", value)
+                            .isEqualTo(Sample.kind(value));
+                }
+            }
             Random random = new Random(1);
             @Nullable Object[] values = new @Nullable Object[VALUES.length];
             for (int i = 0; i < values.length; i++) {
