@@ -7,6 +7,7 @@ import org.jspecify.annotations.NullMarked;
 module io.queztl.daemon {
     requires static transitive org.jspecify;
     requires io.queztl.linux;
+    requires io.queztl.images;
     requires io.queztl.vmm;
     requires io.queztl.base;
     requires io.queztl.api;

@@ -8,8 +8,11 @@ import io.queztl.base.process.AotCache;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.cluster.ClusterHost;
 import io.queztl.cluster.access.AccessStore;
+import io.queztl.images.tar.TarWriter;
+import io.queztl.images.tree.FileNode;
 import io.queztl.node.DaemonClient;
 import io.queztl.node.LocalNode;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.UnixDomainSocketAddress;
@@ -32,6 +35,13 @@ final class DaemonTraining {
             List.of("/v1/cluster", "/v1/vms", "/v1/networks", "/metrics");
     private static final List<String> DOCKER_ROUTES =
             List.of("/_ping", "/version", "/info", "/containers/json", "/images/json", "/networks");
+
+    private static final String CONTAINER =
+            """
+            {"Image": "training", "Cmd": ["/init"], "Env": ["A=1"], "Labels": {"a": "1"},
+             "Volumes": {"/data": {}}, "ExposedPorts": {"80/tcp": {}},
+             "HostConfig": {"PortBindings": {"80/tcp": [{"HostPort": ""}]}}}
+            """;
 
     /** A file that the JVM's option names; the cache is built only if it exists. */
     private final Path marker = Path.of(System.getProperty(QueztlProgram.TRAINING));
@@ -65,6 +75,7 @@ final class DaemonTraining {
         } else {
             var _ = first.list(true);
             getAll(socket);
+            createContainer(socket.resolveSibling("docker-engine"));
         }
         Files.createFile(marker);
     }
@@ -102,15 +113,39 @@ final class DaemonTraining {
         }
     }
 
+    /** Does what the engine does for a container before its start, and after its end. */
+    private static void createContainer(Path engine) throws IOException {
+        ByteArrayOutputStream layer = new ByteArrayOutputStream();
+        TarWriter tar = new TarWriter(layer);
+        tar.add("data", new FileNode(FileNode.Kind.DIRECTORY, 0755), _ -> {});
+        tar.add("init", new FileNode(FileNode.Kind.FILE, 0755).holding(0, 1), out -> out.write(0));
+        tar.finish();
+        send(engine, "POST /images/create?fromSrc=-&repo=training", layer.toByteArray());
+        get(engine, "/images/training/json");
+        send(engine, "POST /containers/create?name=c", CONTAINER.getBytes(StandardCharsets.UTF_8));
+        get(engine, "/containers/c/json");
+        get(engine, "/containers/json?all=1");
+        get(engine, "/containers/c/logs?stdout=1");
+        send(engine, "POST /containers/c/wait", new byte[0]);
+        send(engine, "DELETE /containers/c?v=1", new byte[0]);
+    }
+
     private NodeAddress address(int node) {
         return new NodeAddress(subnet + node, NodeAddress.DEFAULT_PORT);
     }
 
     private static void get(Path socket, String route) throws IOException {
+        send(socket, "GET " + route, new byte[0]);
+    }
+
+    private static void send(Path socket, String request, byte[] body) throws IOException {
         try (SocketChannel channel = SocketChannel.open(UnixDomainSocketAddress.of(socket))) {
-            String request =
-                    "GET %s HTTP/1.1\r\nHost: queztl\r\nConnection: close\r\n\r\n".formatted(route);
-            Channels.newOutputStream(channel).write(request.getBytes(StandardCharsets.US_ASCII));
+            String head =
+                    "%s HTTP/1.1\r\nHost: queztl\r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n"
+                            .formatted(request, body.length);
+            OutputStream out = Channels.newOutputStream(channel);
+            out.write(head.getBytes(StandardCharsets.US_ASCII));
+            out.write(body);
             Channels.newInputStream(channel).transferTo(OutputStream.nullOutputStream());
         }
     }

@@ -68,6 +68,7 @@ public final class VmRunner {
     private @Nullable MemoryPromise standbyMemory;
     private boolean rehearsal;
     private boolean dryRun;
+    private boolean training;
     private @Nullable BooleanSupplier endsRehearsal;
 
     /**
@@ -136,6 +137,12 @@ public final class VmRunner {
         return rehearsal();
     }
 
+    /** Like {@link #rehearsal()}, but with a control socket and all caches, in scratch folders. */
+    VmRunner training() {
+        training = true;
+        return rehearsal();
+    }
+
     private static void stopWhen(BooleanSupplier due, VirtualMachine vm) {
         while (!vm.ended()) {
             if (due.getAsBoolean()) {
@@ -188,7 +195,8 @@ public final class VmRunner {
         // The socket is closed after the VM: a client that waits for it finds the disks closed.
         try (VolumeLocks volumes = VolumeLocks.acquire(spec, home, resumed);
                 ControlSocket socket =
-                        new ControlSocket(home, spec.name(), io.err(), !rehearsal || dryRun);
+                        new ControlSocket(
+                                home, spec.name(), io.err(), !rehearsal || dryRun || training);
                 MemoryPromise memory = openPromise()) {
             memory.claim(spec.memoryBytes() / spec.members());
             DiskReports disks = new DiskReports(spec.devices(DiskConfig.class));
@@ -262,7 +270,7 @@ public final class VmRunner {
                 status = exitStatus.applyAsInt(ending);
                 migrated = ending.outcome() instanceof Outcome.Migrated;
                 guest.finish(ending, status);
-                if (AotTraining.isRecording()) {
+                if (AotTraining.isRecording() && !training) {
                     AotTraining.complete(context, built);
                 }
             }
@@ -293,7 +301,7 @@ public final class VmRunner {
         VmSource[] sources = {
             new StandbySource(standby),
             new SnapshotSource(),
-            rehearsal ? _ -> null : new EntrypointCache(), // its image is temporary
+            rehearsal && !training ? _ -> null : new EntrypointCache(), // its image is temporary
             new DistroCacheSource(),
             new BootCacheSource(),
             new ColdBootSource()

@@ -1,8 +1,5 @@
 package io.queztl.runner;
 
-import io.queztl.api.spec.Guest;
-import io.queztl.api.spec.ImageOverrides;
-import io.queztl.api.spec.ImageReference;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.Volume;
 import io.queztl.base.CommandException;
@@ -12,17 +9,10 @@ import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.base.process.HostIo;
 import io.queztl.emulator.SoftwareAccelerator;
-import io.queztl.guests.oci.ImageStore;
-import io.queztl.guests.stock.StockGuest;
-import io.queztl.images.tar.TarWriter;
-import io.queztl.images.tree.FileNode;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.Log;
 import io.queztl.runner.start.BootAhead;
-import io.queztl.store.pool.PoolKey;
 import io.queztl.vmm.config.VmException;
-import java.io.ByteArrayInputStream;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -39,13 +29,6 @@ import java.util.function.BooleanSupplier;
  * containers need. Its image and its mounts are in a scratch folder.
  */
 final class WarmUpContainer {
-    private static final String IMAGE = "localhost/queztl-warm-up";
-    private static final String CONFIG =
-            """
-            {"architecture":"amd64","os":"linux","config":{"Env":["PATH=/bin"]},\
-            "rootfs":{"type":"layers","diff_ids":["%s"]}}\
-            """;
-
     private static final int BOUND_FILES = 100;
 
     private WarmUpContainer() {}
@@ -79,21 +62,10 @@ final class WarmUpContainer {
     }
 
     private static VmSpec sized(VmSpec like, int round) throws IOException {
-        Guest.Image guest =
-                Guest.Image.of(
-                                IMAGE,
-                                List.of(
-                                        "/bin/busybox",
-                                        "sh",
-                                        "-c",
-                                        script(),
-                                        Integer.toString(round)),
-                                ImageOverrides.NONE,
-                                new Guest.Linux(null, false, false, false))
-                        .pulled(Guest.Pull.NEVER);
-        return PoolKey.vm(IMAGE, like.cpus(), like.memoryBytes(), List.of(), Map.of()).toBuilder()
+        return BusyboxImage.container(
+                        script(), Integer.toString(round), like.cpus(), like.memoryBytes())
+                .toBuilder()
                 .maximum(like.maximum())
-                .guest(guest)
                 .build();
     }
 
@@ -108,13 +80,7 @@ final class WarmUpContainer {
         Map<String, String> environment = new HashMap<>(home.environment());
         environment.put("XDG_DATA_HOME", scratch.toString());
         Home own = new Home(environment);
-        CacheFolder cache = CacheFolder.of(own);
-        byte[] busybox = Files.readAllBytes(StockGuest.obtain(cache, _ -> {}).busybox());
-        new ImageStore(cache, own, _ -> {})
-                .importArchive(
-                        new ByteArrayInputStream(layer(busybox)),
-                        layer -> CONFIG.formatted(layer).getBytes(StandardCharsets.UTF_8),
-                        ImageReference.parse(IMAGE));
+        byte[] busybox = BusyboxImage.store(own);
 
         Path bound = Files.createDirectory(scratch.resolve("bound"));
         Files.write(bound.resolve("busybox"), busybox);
@@ -131,19 +97,5 @@ final class WarmUpContainer {
                                 .rehearsal(over)
                                 .run(ending -> ending.status().orElse(ExitStatus.TERMINATED))
                         == ExitStatus.OK;
-    }
-
-    private static byte[] layer(byte[] busybox) throws IOException {
-        ByteArrayOutputStream archive = new ByteArrayOutputStream();
-        TarWriter tar = new TarWriter(archive);
-        for (String folder : List.of("bin", "tmp")) {
-            tar.add(folder, new FileNode(FileNode.Kind.DIRECTORY, 0755), _ -> {});
-        }
-        tar.add(
-                "bin/busybox",
-                new FileNode(FileNode.Kind.FILE, 0755).holding(0, busybox.length),
-                out -> out.write(busybox));
-        tar.finish();
-        return archive.toByteArray();
     }
 }

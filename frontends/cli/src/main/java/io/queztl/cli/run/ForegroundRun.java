@@ -2,6 +2,7 @@ package io.queztl.cli.run;
 
 import io.queztl.api.RestoreOptions;
 import io.queztl.api.VmDefinition;
+import io.queztl.api.control.Operation;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
@@ -22,6 +23,7 @@ import io.queztl.runner.AotTraining;
 import io.queztl.runner.RunEnd;
 import io.queztl.runner.RunListener;
 import io.queztl.runner.RunnerMain;
+import io.queztl.runner.TrainingContainer;
 import io.queztl.runner.VmRunner;
 import io.queztl.store.access.OwnerAudit;
 import io.queztl.store.cluster.MemberFile;
@@ -30,6 +32,7 @@ import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.DisplayConfig;
 import io.queztl.vmm.config.VmException;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.util.OptionalInt;
 
 /** Runs a VM on the streams of this command: in a pool worker, else in this process. */
@@ -59,6 +62,7 @@ public final class ForegroundRun {
         if (AotTraining.isRecording()) {
             RunnerMain.rehearse(home, vm);
             CallRehearsal.run(home, vm);
+            TrainingContainer.run(home, ForegroundRun::useContainer);
             AotTraining.load(
                     QuickRun.class, RestoreRun.class, RestoreOptions.class, SnapshotFolder.class);
             AotTraining.load(Nodes.class, DaemonClient.class, MemberFile.class, Table.class);
@@ -77,6 +81,15 @@ public final class ForegroundRun {
         } catch (CommandException | VmException e) {
             throw VolumeHolders.explain(home, null, vm.spec().devices(DiskConfig.class), e);
         }
+    }
+
+    /** Makes the usual requests of commands, for the AOT cache. */
+    private static void useContainer(Home home, String id, String script) throws IOException {
+        LocalNode node = new LocalNode(home);
+        var _ = node.list(true);
+        var _ = node.inspect(id);
+        OutputStream nothing = OutputStream.nullOutputStream();
+        int _ = node.exec(id, Operation.Exec.script(script), null, nothing, nothing);
     }
 
     private static void audit(Home home, VmSpec vm) {

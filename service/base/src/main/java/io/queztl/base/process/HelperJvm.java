@@ -15,8 +15,20 @@ import java.util.StringJoiner;
  * for VMs.
  */
 public final class HelperJvm {
-    private static final String MODULE = "io.queztl.runner";
     private static final String MAIN = "io.queztl.runner.confine.HelperMain";
+    private static final String CLI_MODULE = "io.queztl.cli";
+
+    /** The prefixes of this process's options that name its AOT cache, or make that usable. */
+    private static final List<String> AOT_OPTIONS =
+            List.of(
+                    "-XX:AOTCache=",
+                    "-XX:+UnlockDiagnosticVMOptions",
+                    "-XX:-AOT",
+                    "-XX:ArchiveRelocationMode=",
+                    "-XX:-BytecodeVerificationRemote",
+                    "-Xbootclasspath/a:",
+                    "-Djava.lang.invoke.",
+                    "-Djdk.reflect.");
 
     private static final List<String> OPTIONS =
             List.of(
@@ -61,6 +73,10 @@ public final class HelperJvm {
         List<String> command = new ArrayList<>();
         command.add(System.getProperty("java.home") + "/bin/java");
         command.addAll(OPTIONS);
+        ProcessText.commandLine().stream()
+                .takeWhile(word -> !word.equals("-m") && !word.equals("-cp"))
+                .filter(word -> AOT_OPTIONS.stream().anyMatch(word::startsWith))
+                .forEach(command::add);
         command.add("-Duser.dir=" + Path.of("").toAbsolutePath());
         command.addAll(
                 HelperJvm.class.getModule().isNamed()
@@ -69,7 +85,9 @@ public final class HelperJvm {
                                 "-p",
                                 absolute("jdk.module.path"),
                                 "-m",
-                                MODULE + "/" + MAIN)
+                                CLI_MODULE.equals(System.getProperty("jdk.module.main"))
+                                        ? CLI_MODULE + "/io.queztl.cli.HelperEntry"
+                                        : "io.queztl.runner/" + MAIN)
                         : List.of(
                                 "--enable-native-access=ALL-UNNAMED",
                                 "-cp",
