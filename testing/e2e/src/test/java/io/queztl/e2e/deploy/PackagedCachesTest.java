@@ -41,6 +41,17 @@ class PackagedCachesTest {
         } finally {
             OwnFolders.endProcesses(folder);
         }
+        // A training run continues after its containers have failed. A cache names the lambdas that ran.
+        assertHas(installed.resolve("queztl.aot"), "runner/start/EntrypointBoot");
+        assertHas(installed.resolve("queztl.aot"), "runner/control/ExecService");
+        assertHas(installed.resolve("queztl.plain.aot"), "docker/container/MountPoint");
+    }
+
+    private static void assertHas(Path cache, String lambdaOwner) throws Exception {
+        String name = "io/queztl/" + lambdaOwner + "$$Lambda";
+        assertThat(Tool.result(new ProcessBuilder("grep", "-qaF", name, cache.toString())).status())
+                .as("%s in %s", name, cache)
+                .isZero();
     }
 
     /** Lists those of this test's processes. A JVM unmaps a cache that it rejects. */
