@@ -120,7 +120,7 @@ make_queztl() {
     # shellcheck disable=SC2016
     inside "$root" QUEZTL_AOT=/tmp/aot QUEZTL_ACCEL=software PATH=/usr/lib/queztl:/usr/bin bash -ec '
         ip link set lo up
-        queztl run --exec true
+        queztl run -m 128M --exec true
         queztl web >/dev/null
         queztl cluster init --name training
         for kind in aot plain.aot daemon.aot; do

@@ -32,7 +32,7 @@ queztl() {
 commands() {
     [ "$QUEZTL_AOT/made" -nt target/dist/.checksum ] && return
     rm -rf "$QUEZTL_AOT"
-    queztl run --exec true
+    queztl run -m 128M --exec true
     await_cache aot
     touch "$QUEZTL_AOT/made"
 }

@@ -49,7 +49,7 @@ train() {
     "${queztl[@]}" daemon &
     daemon=$!
     trap 'kill $daemon 2>/dev/null || true; "${queztl[@]}" cluster demo --down; wait' EXIT
-    "${queztl[@]}" run --exec true
+    "${queztl[@]}" run -m 128M --exec true
     "${0%/*}/train-translations.sh" "$work/queztl/docker-engine" "$path/stock/debian/busybox"
     "${queztl[@]}" cluster demo -n 1
     collect aot

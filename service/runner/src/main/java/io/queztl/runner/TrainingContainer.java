@@ -26,6 +26,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Consumer;
 
 /**
  * The part of a training run that starts containers, first by a boot and then from the cache. The
@@ -54,13 +55,16 @@ public final class TrainingContainer {
     private TrainingContainer() {}
 
     /** Runs the containers. After a failure, the AOT cache only lacks some classes. */
-    public static void run(Home home, Client client) throws InterruptedException {
+    public static void run(Home home, Consumer<String> progress, Client client)
+            throws InterruptedException {
         try {
+            StockGuest stock = StockGuest.obtain(CacheFolder.of(home), progress);
+            progress.accept("training the JVM's AOT cache");
             Path scratch = WorkFolder.make(CacheFolder.of(home).folder("runs"), "run-");
             // The scratch folder's path may be too long for a socket.
             Path sockets = RuntimeFolder.of(home).path().resolve("." + NAME + OwnProcess.pid());
             try (DurableFiles.Draft _ = DurableFiles.draft(scratch)) {
-                Home own = homeIn(scratch, Files.createDirectories(sockets), home);
+                Home own = homeIn(scratch, Files.createDirectories(sockets), home, stock);
                 byte[] _ = BusyboxImage.store(own);
                 List<Volume> volumes =
                         List.of(
@@ -83,18 +87,17 @@ public final class TrainingContainer {
         }
     }
 
-    private static Home homeIn(Path scratch, Path sockets, Home users) throws IOException {
+    private static Home homeIn(Path scratch, Path sockets, Home users, StockGuest stock)
+            throws IOException {
         Map<String, String> environment = new HashMap<>(users.environment());
         environment.put("XDG_CACHE_HOME", scratch.resolve("cache").toString());
         environment.put("XDG_DATA_HOME", scratch.toString());
         environment.put("XDG_RUNTIME_DIR", sockets.toString());
         environment.put("QUEZTL_ACCEL", "software");
         Home own = new Home(environment);
-        Path stock =
-                Objects.requireNonNull(
-                        StockGuest.obtain(CacheFolder.of(users), _ -> {}).busybox().getParent());
-        Path link = CacheFolder.of(own).folder("").resolve(String.valueOf(stock.getFileName()));
-        Files.createSymbolicLink(link, stock);
+        Path files = Objects.requireNonNull(stock.busybox().getParent());
+        Path link = CacheFolder.of(own).folder("").resolve(String.valueOf(files.getFileName()));
+        Files.createSymbolicLink(link, files);
         return own;
     }
 

@@ -62,7 +62,7 @@ public final class ForegroundRun {
         if (AotTraining.isRecording()) {
             RunnerMain.rehearse(home, vm);
             CallRehearsal.run(home, vm);
-            TrainingContainer.run(home, ForegroundRun::useContainer);
+            TrainingContainer.run(home, listener::progress, ForegroundRun::useContainer);
             AotTraining.load(
                     QuickRun.class, RestoreRun.class, RestoreOptions.class, SnapshotFolder.class);
             AotTraining.load(Nodes.class, DaemonClient.class, MemberFile.class, Table.class);

@@ -24,6 +24,8 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Timeout(600)
 class LauncherTest {
+    private static final String[] TRAINING = {"run", "-m", "128M", "--exec", "true"};
+
     private static final String JAVA =
             """
             #!/bin/sh
@@ -185,11 +187,11 @@ class LauncherTest {
     @Test
     void movedOrCopied_hasAnAotCacheOfItsOwn() throws Exception {
         environment.remove("QUEZTL_AOT");
-        String here = run("run", "--exec", "true").option("word -XX:AOTConfiguration=");
+        String here = run(TRAINING).option("word -XX:AOTConfiguration=");
         Path moved = folder.resolve("moved");
         Files.move(checkout, moved, StandardCopyOption.ATOMIC_MOVE);
         checkout = moved;
-        String there = run("run", "--exec", "true").option("word -XX:AOTConfiguration=");
+        String there = run(TRAINING).option("word -XX:AOTConfiguration=");
         assertThat(here).contains("/home/.cache/queztl/aot/");
         assertThat(key(there)).isNotEmpty().isNotEqualTo(key(here));
         assertThat(run("ps").option("word -Dqueztl.aot=")).contains("/" + key(there) + ".aot");
@@ -231,8 +233,13 @@ class LauncherTest {
     @Test
     void guestOfTheUser_isNotRecordedForTheAotCache() throws Exception {
         environment.remove("QUEZTL_AOT");
-        assertThat(run("run", "--exec", "true").lines()).contains("word -XX:AOTMode=record");
-        for (String line : List.of("run", "run alpine true", "run --exec true --kernel other")) {
+        assertThat(run(TRAINING).lines()).contains("word -XX:AOTMode=record");
+        for (String line :
+                List.of(
+                        "run",
+                        "run alpine true",
+                        "run --exec true",
+                        "run -m 128M --exec true --kernel other")) {
             assertThat(run(line.split(" ")).lines())
                     .contains("word run")
                     .noneMatch(word -> word.contains("-XX:AOTMode"));

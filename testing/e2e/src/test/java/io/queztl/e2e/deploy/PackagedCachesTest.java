@@ -41,7 +41,8 @@ class PackagedCachesTest {
         } finally {
             OwnFolders.endProcesses(folder);
         }
-        // A training run continues after its containers have failed. A cache names the lambdas that ran.
+        // A training run continues after its containers have failed. A cache names the lambdas that
+        // ran.
         assertHas(installed.resolve("queztl.aot"), "runner/start/EntrypointBoot");
         assertHas(installed.resolve("queztl.aot"), "runner/control/ExecService");
         assertHas(installed.resolve("queztl.plain.aot"), "docker/container/MountPoint");

@@ -39,7 +39,7 @@ final class KvmHost {
             ln -s "$("$0" --java)" "$place/package/runtime"
             cd "$place"
             XDG_RUNTIME_DIR=$place XDG_DATA_HOME=$place QUEZTL_AOT=$place QUEZTL_ACCEL=software \\
-                timeout 600 package/queztl run --exec true
+                timeout 600 package/queztl run -m 128M --exec true
             timeout 600 sh -c 'until [ -s *.aot ]; do sleep 1; done'
             mv *.aot "$1/queztl.aot"
             echo "$place" >"$1/place"
