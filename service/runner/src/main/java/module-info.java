@@ -21,8 +21,7 @@ module io.queztl.runner {
     uses AcceleratorProvider;
 
     exports io.queztl.runner;
-    exports io.queztl.runner.confine to
-            io.queztl.cli;
+    exports io.queztl.runner.confine;
     exports io.queztl.runner.cpu;
     exports io.queztl.runner.pool;
 
