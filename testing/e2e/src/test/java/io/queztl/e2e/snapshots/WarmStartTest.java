@@ -257,7 +257,8 @@ class WarmStartTest {
     @LongTest
     void guestThatReboots_bootsThen_andHearsItsCommandAgain() throws Exception {
         String first = run("--on-reboot=restart", "--exec", LOG);
-        String again = LOG + "; echo b >/proc/sysrq-trigger; sleep 100";
+        // A reset drops the output that is still in the guest.
+        String again = LOG + "; sleep 2; echo b >/proc/sysrq-trigger; sleep 100";
         Process process = start("--on-reboot=restart", "--exec", again);
         try (BufferedReader out = process.inputReader(StandardCharsets.US_ASCII)) {
             // Kernels say that they are reset.
