@@ -11,8 +11,8 @@ import java.util.Map;
 import java.util.StringJoiner;
 
 /**
- * How {@code HelperMain} is started. That JVM is not confined, and does not get the user's options
- * for VMs.
+ * How {@code HelperMain} is started. That JVM is not confined, and gets only those of this
+ * process's options that its AOT cache needs.
  */
 public final class HelperJvm {
     private static final String MAIN = "io.queztl.runner.confine.HelperMain";
