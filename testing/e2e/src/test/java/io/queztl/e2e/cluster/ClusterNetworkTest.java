@@ -5,7 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.queztl.base.ErrorCode;
 import io.queztl.limits.Ports;
-import io.queztl.linux.PrivateFolder;
+import io.queztl.limits.UnixSockets;
 import io.queztl.node.DaemonClient;
 import io.queztl.testkit.LongTest;
 import java.io.IOException;
@@ -248,7 +248,7 @@ class ClusterNetworkTest extends ClusterFixture {
                 int number = node;
                 // Without a command, which would start the daemon itself.
                 Path socket = DaemonClient.rpcSocket(own.home(number));
-                await("a new daemon").until(() -> PrivateFolder.answers(socket));
+                await("a new daemon").until(() -> UnixSockets.listens(socket));
             }
             await("a quorum").until(() -> own.node(2).run("rm", "-f", "web").status() == 0);
             // Refused until the new daemons have exchanged heartbeats and dropped the VM's record.

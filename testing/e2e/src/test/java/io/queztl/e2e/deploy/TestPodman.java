@@ -8,6 +8,7 @@ import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.ServedNodes;
 import io.queztl.e2e.support.Tool;
 import io.queztl.limits.Evidence;
+import io.queztl.limits.UnixSockets;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -98,7 +99,7 @@ public final class TestPodman implements AutoCloseable {
                             .redirectErrorStream(true)
                             .redirectOutput(folder.resolve("service.log").toFile())
                             .start();
-            await("Podman's socket", () -> Files.exists(socket));
+            await("Podman's socket", () -> UnixSockets.listens(socket));
         }
         return socket;
     }

@@ -10,7 +10,6 @@ import io.queztl.e2e.support.TerminalSession;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
@@ -43,11 +42,11 @@ class ConsoleTest {
 
     private SocketChannel connect(String port) throws Exception {
         Path path = folder.resolve(port);
-        await("the port's socket").until(() -> Files.exists(path));
-        SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX);
-        boolean connected = channel.connect(UnixDomainSocketAddress.of(path));
-        assertThat(connected).isTrue();
-        return channel;
+        return await("the port's socket")
+                .ignoreExceptionsInstanceOf(IOException.class)
+                .until(
+                        () -> SocketChannel.open(UnixDomainSocketAddress.of(path)),
+                        SocketChannel::isConnected);
     }
 
     private static void send(SocketChannel channel, byte[] bytes) {

@@ -9,6 +9,7 @@ import io.queztl.e2e.support.GuestProgram;
 import io.queztl.e2e.support.Namespace;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.limits.Evidence;
+import io.queztl.limits.UnixSockets;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
@@ -207,8 +208,8 @@ class NetworkTest extends ProcessesFixture {
                                 "24",
                                 "-g",
                                 "10.7.0.1"));
-        await("passt's socket").until(() -> Files.exists(socket) || !passt.isAlive());
-        assumeTrue(Files.exists(socket), "passt does not start here: " + log("passt"));
+        await("passt's socket").until(() -> UnixSockets.listens(socket) || !passt.isAlive());
+        assumeTrue(passt.isAlive(), "passt does not start here: " + log("passt"));
         Process guest =
                 guest(
                         "p",

@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.queztl.limits.Evidence;
+import io.queztl.limits.UnixSockets;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
@@ -167,9 +168,9 @@ class PasstNetworkTest {
                         .redirectOutput(folder.resolve("log").toFile())
                         .start();
         try {
-            await("passt's socket").until(() -> Files.exists(socket) || !passt.isAlive());
+            await("passt's socket").until(() -> UnixSockets.listens(socket) || !passt.isAlive());
             String log = Files.readString(folder.resolve("log"), StandardCharsets.UTF_8);
-            assumeTrue(Files.exists(socket), "passt does not start here: " + log);
+            assumeTrue(passt.isAlive(), "passt does not start here: " + log);
             try (OffloadingNetwork network = new OffloadingNetwork(PasstNetwork.connect(socket))) {
                 network.start(guest);
                 network.send(ByteBuffer.wrap(discover()));

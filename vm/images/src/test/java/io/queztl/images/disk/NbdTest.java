@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.queztl.limits.UnixSockets;
 import io.queztl.testkit.Prerequisites;
 import io.queztl.testkit.random.Seeds;
 import java.io.IOException;
@@ -123,7 +124,7 @@ class NbdTest {
                         .inheritIO();
         Process server = builder.start();
         try {
-            await("qemu-nbd's socket").until(() -> Files.exists(socket));
+            await("qemu-nbd's socket").until(() -> UnixSockets.listens(socket));
             byte[] model = new byte[SIZE];
             try (DiskImage client = Images.openNbd("nbd+unix:///d?socket=" + socket, false)) {
                 work(client, model, 1);
