@@ -32,6 +32,7 @@ static struct session sessions[SESSIONS];
 static int host;
 static int keeper; /* the process of the main command; 0: there is none, -1: another agent has it */
 static int pause = 1; /* milliseconds until the next look at what was read */
+static int quiet;     /* nothing has happened during the last wait */
 static int ended_status = -1;
 static unsigned char frame[COPY_BYTES] __attribute__((aligned(16)));
 unsigned char *const payload = frame + HEADER;
@@ -273,7 +274,7 @@ static void tell_what_is_read(struct session *s)
 {
     look_what_is_read(s);
     if (s->consumed >= s->told + TELL_BYTES ||
-        (s->consumed > s->told && s->consumed == s->received)) {
+        (s->consumed > s->told && (quiet || s->consumed == s->received))) {
         s->told = s->consumed;
         memcpy(payload, &s->told, 8);
         send_frame(s->id, CONSUMED, 8);
@@ -430,7 +431,8 @@ int session_wait(int signals)
     }
     /* Nothing tells that somebody has read from a pipe that was not full. */
     long ready = SYS(poll, polls, n, unread ? pause : -1);
-    if (ready == 0 && pause < LONGEST_PAUSE) pause *= 2;
+    quiet = ready == 0;
+    if (quiet && pause < LONGEST_PAUSE) pause *= 2;
     if (polls[0].revents & POLLHUP) SYS(poll, 0, 0, 10); /* the host comes in a moment */
     return polls[0].revents & POLLIN;
 }

@@ -212,7 +212,9 @@ final class AgentLink implements AgentChannel, PortOutput, Snapshottable<AgentLi
                                             .order(ByteOrder.LITTLE_ENDIAN));
                         }
                     };
+            boolean stale = kind != AgentChannel.START && session != null && session.isRebooting();
             return greeted
+                    && !stale
                     && resume(now)
                     && sendAll(frame(number, kind, bytes, start, length), now, queued);
         }

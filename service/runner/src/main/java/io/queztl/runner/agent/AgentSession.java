@@ -42,6 +42,9 @@ public final class AgentSession implements AutoCloseable {
     private boolean finished;
     private boolean detached;
 
+    /** From {@link #reboot} until {@link #rebooted}. */
+    private boolean rebooting;
+
     /** The name under which a client resumes the program after a migration; null for none. */
     private @Nullable String name;
 
@@ -58,6 +61,9 @@ public final class AgentSession implements AutoCloseable {
 
     /** Per stream: the bytes received, minus the window credit returned for them. */
     private final long[] owed = new long[2];
+
+    /** Per stream: the written bytes whose credit is not returned yet. */
+    private final int[] credit = new int[2];
 
     /**
      * @param whenEnded run on the device's thread, so it must not block
@@ -76,14 +82,11 @@ public final class AgentSession implements AutoCloseable {
                 stream,
                 OUTPUT_WINDOW,
                 new StreamWriter.Listener() {
-                    private int granted;
-
                     @Override
                     public void written(int bytes) {
-                        granted += bytes;
-                        if (granted >= GRANT_BYTES) {
+                        int granted = grant(which, bytes);
+                        if (granted > 0) {
                             sendQuietly(AgentChannel.ROOM, which, granted);
-                            granted = 0;
                         }
                     }
 
@@ -92,6 +95,14 @@ public final class AgentSession implements AutoCloseable {
                         sendQuietly(AgentChannel.READER_GONE, which);
                     }
                 });
+    }
+
+    /** Returns the credit that is due now that more bytes are written. */
+    private synchronized int grant(int stream, int bytes) {
+        credit[stream] += bytes;
+        int due = credit[stream] >= GRANT_BYTES ? credit[stream] : 0;
+        credit[stream] -= due;
+        return due;
     }
 
     /** Prepares a session whose program is yet to be started. */
@@ -127,10 +138,10 @@ public final class AgentSession implements AutoCloseable {
         while (done < length) {
             int n;
             synchronized (this) {
-                while (!finished && sent - consumed >= INPUT_WINDOW) {
+                while (!finished && !rebooting && sent - consumed >= INPUT_WINDOW) {
                     wait();
                 }
-                if (finished) {
+                if (finished || rebooting) {
                     return;
                 }
                 long room = INPUT_WINDOW - (sent - consumed);
@@ -377,9 +388,57 @@ public final class AgentSession implements AutoCloseable {
         }
     }
 
-    void agentGone() {
-        lost = !end.isDone();
-        finish();
+    // ---- across a reboot
+
+    /**
+     * Keeps the session for the same program in the guest's next boot, where both windows are
+     * empty. Its frames are dropped until {@link #rebooted}.
+     *
+     * @return how much input the program has read
+     */
+    synchronized long reboot() {
+        long read = consumed;
+        rebooting = true;
+        sent = 0;
+        consumed = 0;
+        queuedInput = 0;
+        inputEnded = false;
+        for (int stream = 0; stream < owed.length; stream++) {
+            credit[stream] = -writers.get(stream).carryOver();
+            owed[stream] = 0;
+        }
+        notifyAll();
+        return read;
+    }
+
+    synchronized boolean isRebooting() {
+        return rebooting;
+    }
+
+    /**
+     * The new agent has the program.
+     *
+     * @throws InterruptedException if another reboot has interrupted this thread
+     */
+    void rebooted() throws InterruptedException {
+        synchronized (this) {
+            if (Thread.interrupted()) {
+                throw new InterruptedException();
+            }
+            rebooting = false;
+        }
+        for (int stream = 0; stream < writers.size(); stream++) {
+            if (failure(stream) != null) {
+                readerGone(stream);
+            }
+        }
+    }
+
+    synchronized void agentGone() {
+        if (!rebooting) {
+            lost = !end.isDone();
+            finish();
+        }
     }
 
     private synchronized void finish() {

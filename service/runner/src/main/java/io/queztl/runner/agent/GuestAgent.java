@@ -2,12 +2,14 @@ package io.queztl.runner.agent;
 
 import io.queztl.api.control.ControlException;
 import io.queztl.api.control.Operation;
+import io.queztl.base.process.InputPump;
 import io.queztl.devices.virtio.console.ConsolePort;
 import io.queztl.machine.state.Bytes;
 import io.queztl.machine.state.Snapshottable;
 import java.io.OutputStream;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.OptionalInt;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -66,6 +68,9 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
 
     /** The session of the early program, or null. */
     private volatile @Nullable AgentSession early;
+
+    /** The input of the latest {@link #command}, or null. */
+    private volatile @Nullable CommandInput commandInput;
 
     /** After the last reset: sends the next agent what the previous one had received. */
     private @Nullable Thread resender; // guarded by this
@@ -169,7 +174,14 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
      * @param whenEnded run instead of letting the agent exit; must not block
      */
     public AgentSession command(OutputStream out, OutputStream err, Runnable whenEnded) {
-        return session(MAIN, out, err, whenEnded);
+        AgentSession session = session(MAIN, out, err, whenEnded);
+        commandInput = new CommandInput(session);
+        return session;
+    }
+
+    /** The standard input of the {@link #command}, which continues after a reboot. */
+    public InputPump.Reader commandInput() {
+        return Objects.requireNonNull(commandInput);
     }
 
     /**
@@ -335,6 +347,9 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
         link.removeClients();
         arrived.clear();
         for (AgentSessionState each : state.link().sessions()) {
+            if (each.id() == MAIN && commandInput instanceof CommandInput input) {
+                input.restored(each.sent());
+            }
             if (each.id() <= MAIN) {
                 continue;
             }
@@ -376,6 +391,10 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
         if (resender != null) {
             resender.interrupt();
         }
+        CommandInput input = link.isRunning(MAIN) ? commandInput : null;
+        if (input != null) {
+            input.reboot();
+        }
         link.reset();
         InitRequest again = amendedRequest != null ? amendedRequest : initRequest;
         amendedRequest = null;
@@ -397,6 +416,10 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
                                     send(again);
                                 }
                                 runSetup();
+                                if (input != null) {
+                                    link.awaitFirst();
+                                    input.repeat();
+                                }
                             } catch (InterruptedException e) {
                                 Thread.currentThread().interrupt();
                             }

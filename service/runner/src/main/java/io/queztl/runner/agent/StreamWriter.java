@@ -16,6 +16,9 @@ import org.jspecify.annotations.Nullable;
 final class StreamWriter {
     private static final int FIRST_BYTES = 8 << 10;
 
+    /** Bounds the buffer of a guest that reboots again and again while nothing reads its output. */
+    private static final int MOST_CARRIED_BYTES = 16 << 20;
+
     /** Called on the writing thread. */
     interface Listener {
         /** This many more bytes were written, or dropped because the stream has failed. */
@@ -27,11 +30,12 @@ final class StreamWriter {
 
     private final String name;
     private final OutputStream stream;
-    private final int limit;
+    private final int window;
     private final Listener listener;
     private final CompletableFuture<Boolean> drained = new CompletableFuture<>();
     // guarded by this
     private byte[] waiting = new byte[0];
+    private int limit;
     private int count;
     private byte[] writing = new byte[0];
     private int writingCount;
@@ -47,6 +51,7 @@ final class StreamWriter {
         this.name = name;
         this.stream = stream;
         this.limit = limit;
+        window = limit;
         this.listener = listener;
     }
 
@@ -65,6 +70,13 @@ final class StreamWriter {
             thread = Thread.ofPlatform().daemon().name("queztl-" + name).start(this::run);
         }
         notifyAll();
+    }
+
+    /** Makes room for a whole window behind the unwritten bytes, and returns their number. */
+    synchronized int carryOver() {
+        int unwritten = count + writingCount;
+        limit = Math.max(count, window + Math.min(unwritten, MOST_CARRIED_BYTES));
+        return unwritten;
     }
 
     /** Ends the input; buffered bytes are still written. */

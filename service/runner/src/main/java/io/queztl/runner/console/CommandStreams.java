@@ -18,6 +18,7 @@ final class CommandStreams {
     private static final long MILLIS = 3_600_000;
 
     private final AgentSession session;
+    private final InputPump.Reader reader;
     private final InputSource source;
     private volatile @Nullable InputPump input;
 
@@ -33,42 +34,18 @@ final class CommandStreams {
                 whenEnded == null
                         ? agent.command(io.out(), io.errors())
                         : agent.command(io.out(), io.errors(), whenEnded);
+        reader = agent.commandInput();
         source = reads ? io.input() : InputSource.of(InputStream.nullInputStream());
     }
 
     /** Starts to forward standard input; the agent must already have the command. */
     void startReading() {
-        input = InputPump.start(source, reader(session));
+        input = InputPump.start(source, reader);
     }
 
     /** The command's session with the agent. */
     AgentSession session() {
         return session;
-    }
-
-    /** Adapts a program's standard input to an input pump. */
-    static InputPump.Reader reader(AgentSession session) {
-        return new InputPump.Reader() {
-            @Override
-            public void input(byte[] bytes, int length) throws InterruptedException {
-                session.input(bytes, length);
-            }
-
-            @Override
-            public void endInput() throws InterruptedException {
-                session.endInput();
-            }
-
-            @Override
-            public long consumed() {
-                return session.consumed();
-            }
-
-            @Override
-            public boolean awaitConsumed(long bytes, long millis) throws InterruptedException {
-                return session.awaitConsumed(bytes, millis);
-            }
-        };
     }
 
     /**

@@ -257,12 +257,19 @@ class WarmStartTest {
     @LongTest
     void guestThatReboots_bootsThen_andHearsItsCommandAgain() throws Exception {
         String first = run("--on-reboot=restart", "--exec", LOG);
-        // A reset drops the output that is still in the guest.
-        String again = LOG + "; sleep 2; echo b >/proc/sysrq-trigger; sleep 100";
+        // A reset drops the output that is still in the guest, so the command waits for an answer.
+        String again = LOG + "; read x && echo b >/proc/sysrq-trigger; sleep 100";
         Process process = start("--on-reboot=restart", "--exec", again);
         try (BufferedReader out = process.inputReader(StandardCharsets.US_ASCII)) {
+            List<String> sums = new ArrayList<>();
             // Kernels say that they are reset.
-            List<String> sums = out.lines().filter(line -> line.endsWith("  -")).limit(3).toList();
+            for (String line; sums.size() < 3 && (line = out.readLine()) != null; ) {
+                if (line.endsWith("  -")) {
+                    sums.add(line);
+                    process.getOutputStream().write('\n');
+                    process.getOutputStream().flush();
+                }
+            }
             assertThat(sums).hasSize(3).startsWith(first.strip()).doesNotHaveDuplicates();
         } finally {
             process.destroy();
