@@ -20,7 +20,8 @@ final class Resizing {
     static VmSpec apply(VmSpec spec, VmUpdate change) {
         long cpus = Objects.requireNonNullElse(change.cpus(), (long) spec.cpus());
         long memory = Objects.requireNonNullElse(change.memoryBytes(), spec.memoryBytes());
-        VmSpec.Maximum old = spec.maximum();
+        // A VM that comes from a snapshot has its slots; the next boot has new ones.
+        VmSpec.Maximum old = spec.maximum().hasSlots() ? VmSpec.Maximum.NONE : spec.maximum();
         long maxCpus =
                 Objects.requireNonNullElse(
                         change.maxCpus(), old.cpus() == 0 ? 0 : Math.max(old.cpus(), cpus));

@@ -456,7 +456,7 @@ final class GuestRun {
             resources.continueAt(incoming.setup().size());
         }
         // A GPU's buffers are memory of this process too, and have their own limit.
-        if (spec.maximum().elastic() != null
+        if ((spec.maximum().elastic() != null || spec.maximum().hasSlots())
                 && spec.devices(GpuConfig.class).isEmpty()
                 && vm.ramFile() instanceof RamFile ram) {
             memoryGuard = MemoryGuard.watch(ram, resources::elasticLimit, this::endForMemory);

@@ -14,6 +14,7 @@ import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.linux.Log;
 import io.queztl.runner.boot.ImageGuest;
+import io.queztl.runner.boot.RoomToGrow;
 import io.queztl.runner.console.StdioMode;
 import io.queztl.runner.control.ControlSocket;
 import io.queztl.runner.control.DiskReports;
@@ -167,14 +168,16 @@ public final class VmRunner {
      */
     public int run(ToIntFunction<Ending> exitStatus) throws IOException, InterruptedException {
         if (lock == null || incoming != null) {
-            int status = run(requested, exitStatus);
+            // One that restarts is run like a background VM, and shares its cached guest.
+            int status =
+                    run(requested.restarts() ? RoomToGrow.add(requested) : requested, exitStatus);
             if (!listener.isDetached()) {
                 LastData.awaitInForeground(streams.err());
             }
             return status;
         }
         try {
-            return run(SnapshotSource.specFor(lock, requested, home), exitStatus);
+            return run(RoomToGrow.add(SnapshotSource.specFor(lock, requested, home)), exitStatus);
         } finally {
             RestoredState.of(lock.vm().folder()).trim();
         }

@@ -180,6 +180,8 @@ final class SoftwareVcpu implements Vcpu, VcpuSignals {
 
     @Override
     public void initSignal() {
+        // An earlier SIPI must not start the vCPU after this INIT.
+        cpu.unattend(Cpu.ATTENTION_SIPI);
         signal(Cpu.ATTENTION_INIT);
     }
 

@@ -75,19 +75,50 @@ public record VmSpec(
      * @param cpus number of vCPUs; 0 for no more than at the start
      * @param memoryBytes RAM; 0 for no more than at the start
      * @param elastic null if a balloon holds the spare memory, and the spare vCPUs are offline
+     * @param hotplug true if they are empty ACPI slots instead; otherwise null, since 0.5.0 refuses
+     *     the field
      */
-    public record Maximum(int cpus, long memoryBytes, @Nullable Elastic elastic) {
+    public record Maximum(
+            int cpus, long memoryBytes, @Nullable Elastic elastic, @Nullable Boolean hotplug) {
         /** The guest cannot grow. */
         public static final Maximum NONE = new Maximum(0, 0);
+
+        /** Stores false as null. */
+        public Maximum {
+            hotplug = Boolean.TRUE.equals(hotplug) ? hotplug : null;
+        }
+
+        /** Whether the spare vCPUs and memory are empty ACPI slots. */
+        public boolean hasSlots() {
+            return hotplug != null;
+        }
+
+        /** Without ACPI slots. */
+        public Maximum(int cpus, long memoryBytes, @Nullable Elastic elastic) {
+            this(cpus, memoryBytes, elastic, null);
+        }
+
+        /** Returns a copy whose values, if they are set, are at least this size. */
+        public Maximum covering(int leastCpus, long leastBytes) {
+            return new Maximum(
+                    cpus == 0 ? 0 : Math.max(cpus, leastCpus),
+                    memoryBytes == 0 ? 0 : Math.max(memoryBytes, leastBytes),
+                    elastic,
+                    hotplug);
+        }
 
         /** Not elastic. */
         public Maximum(int cpus, long memoryBytes) {
             this(cpus, memoryBytes, null);
         }
 
+        private boolean needsBalloon(long initialBytes) {
+            return memoryBytes > initialBytes || elastic != null || hasSlots();
+        }
+
         /** Whether it is {@link #NONE}; the first call of a record's {@code equals} takes 15 ms. */
         public boolean isNone() {
-            return cpus == 0 && memoryBytes == 0 && elastic == null;
+            return cpus == 0 && memoryBytes == 0 && elastic == null && !hasSlots();
         }
     }
 
@@ -170,8 +201,7 @@ public record VmSpec(
         checkMounts(guest, devices, mounts);
         checkAddresses(guest instanceof Guest.Saved saved ? saved.origin() : guest, devices);
         checkMaximum(guest, cpus, memoryBytes, devices, maximum);
-        checkAssigned(
-                devices, maximum.memoryBytes > memoryBytes || maximum.elastic != null, inspection);
+        checkAssigned(devices, maximum.needsBalloon(memoryBytes), inspection);
         if (timeScale != null && (timeScale < 1 || timeScale > VmConfig.MAX_TIME_SCALE)) {
             throw usage(
                     "--time-scale takes 1 to %d, not %d."
@@ -203,11 +233,15 @@ public record VmSpec(
                         instanceof Guest.Image)) {
             throw usage("'maximum.elastic' needs an image as the guest.");
         }
-        if (maximum.cpus > cpus && guest instanceof Guest.Firmware) {
+        if (maximum.hasSlots()
+                && !(guest instanceof Guest.Saved saved ? saved.origin() : guest).isWholeSystem()) {
+            throw usage("'maximum.hotplug' needs a whole system as the guest.");
+        }
+        if (maximum.cpus > cpus && guest instanceof Guest.Firmware && !maximum.hasSlots()) {
             throw usage(
                     "--max-cpus needs a kernel that Queztl starts; with --firmware, give all CPUs with --cpus.");
         }
-        if ((maximum.memoryBytes > memoryBytes || maximum.elastic != null)
+        if (maximum.needsBalloon(memoryBytes)
                 && devices.stream().anyMatch(BalloonConfig.class::isInstance)) {
             throw usage("--max-memory has a balloon of its own; leave --balloon out.");
         }
@@ -270,7 +304,7 @@ public record VmSpec(
 
     /** Whether the machine has a balloon that is not among {@link #devices}. */
     public boolean hasOwnBalloon() {
-        return mostMemory() > memoryBytes || maximum.elastic != null;
+        return maximum.needsBalloon(memoryBytes);
     }
 
     private static void checkMounts(

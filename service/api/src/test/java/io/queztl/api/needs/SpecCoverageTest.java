@@ -27,7 +27,7 @@ class SpecCoverageTest {
             VmSpec name guest cpus memoryBytes cpuModel accelerator devices mounts patience tty interactive restarts inspection limits maximum nodes timeScale slots
             PciSlot device slot
             NodeLayout count transport
-            Maximum cpus memoryBytes elastic
+            Maximum cpus memoryBytes elastic hotplug
             Elastic allCpus onDemand diskBytes
             Limits cpuPercent diskBytes diskOperations netBytes cpuShares
             DebugOptions trace gdb check debugExit debugConsole counters

@@ -66,11 +66,9 @@ public record Identity(@Nullable String uuid, @Nullable List<Device> devices, in
         }
     }
 
-    /** Returns that of a new VM. Only a guest that never starts from a cache can have a UUID. */
+    /** Returns that of a new VM. Images and the stock guest have no UUID. */
     static Identity fresh(Guest guest, String id) {
-        return guest instanceof Guest.Firmware
-                        || guest instanceof Guest.Disk
-                        || guest instanceof Guest.Kernel
+        return guest.isWholeSystem() || guest instanceof Guest.Kernel
                 ? new Identity(uuid(id), null, 0)
                 : NONE;
     }

@@ -222,13 +222,14 @@ public final class BootFiles implements AutoCloseable {
         return config.withCpus(spec.mostCpus())
                 .withMemory(spec.mostMemory())
                 .withSpareMemory(
-                        spec.maximum().elastic() == null
+                        spec.maximum().elastic() == null && !spec.maximum().hasSlots()
                                 ? 0
                                 : Math.max(
                                         spec.mostMemory()
                                                 - spec.memoryBytes()
                                                 - CgroupLimits.bytesForCpus(spec),
                                         0))
+                .withPluggedCpus(spec.maximum().hasSlots() ? spec.cpus() : 0)
                 .withNodes(spec.nodes() == null ? 1 : spec.nodes().count())
                 .withTimeScale(spec.timeScale() == null ? 1 : spec.timeScale())
                 .withCpuModel(spec.cpuModel())
@@ -242,6 +243,9 @@ public final class BootFiles implements AutoCloseable {
         if (spec.nodes() != null) {
             // The checks of the TSC between packages take the latency of a remote page for a skew.
             return line + " tsc=reliable";
+        }
+        if (spec.maximum().hasSlots()) {
+            return "memhp_default_state=online " + line;
         }
         return spec.mostCpus() == spec.bootCpus() ? line : line + " maxcpus=" + spec.cpus();
     }

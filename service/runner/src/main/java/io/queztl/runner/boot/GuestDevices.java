@@ -97,7 +97,7 @@ public record GuestDevices(
             // That of an elastic guest only reports free pages.
             all.add(
                     new BalloonConfig(
-                            spec.maximum().elastic() == null
+                            spec.maximum().elastic() == null && !spec.maximum().hasSlots()
                                     ? spec.mostMemory() - spec.memoryBytes()
                                     : 0));
         }

@@ -54,7 +54,9 @@ public final class Preboot {
     /** Whether the machine has no option that rules out a cached guest of any kind. */
     static boolean isPlainMachine(VmSpec spec) {
         return spec.inspection().isNone()
-                && (spec.maximum().isNone() || spec.maximum().elastic() != null)
+                && (spec.maximum().isNone()
+                        || spec.maximum().elastic() != null
+                        || spec.maximum().hasSlots())
                 && !spec.isScaled();
     }
 

@@ -34,7 +34,7 @@ public record RebootSettings(
      * @throws BootException if the kernel has no room for the settings
      */
     public void applyTo(LoadedLinux linux, @Nullable GuestAgent agent, VmSpec spec) {
-        if (cpus < spec.mostCpus() || spec.maximum().cpus() != 0) {
+        if (!spec.maximum().hasSlots() && (cpus < spec.mostCpus() || spec.maximum().cpus() != 0)) {
             linux.commandLine(
                     linux.commandLine().replaceFirst(" maxcpus=[0-9]+$", "") + " maxcpus=" + cpus);
         }

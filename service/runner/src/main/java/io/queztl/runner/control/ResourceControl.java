@@ -5,6 +5,7 @@ import io.queztl.api.control.Operation;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.MemoryPromise;
+import io.queztl.devices.power.AcpiHotplug;
 import io.queztl.devices.virtio.balloon.BalloonStatistics;
 import io.queztl.devices.virtio.balloon.VirtioBalloon;
 import io.queztl.linux.Log;
@@ -32,6 +33,10 @@ public final class ResourceControl {
     private final VirtualMachine machine;
     private final VmConfig config;
     private final Hotplug hotplug;
+
+    /** Replaces {@link #hotplug} for a machine with ACPI slots; otherwise null. */
+    private final @Nullable SlotResizer slots;
+
     private final MemoryPromise promise;
 
     /**
@@ -46,6 +51,10 @@ public final class ResourceControl {
         this.config = config;
         machine = vm.machine();
         hotplug = new Hotplug(machine, config, spec);
+        slots =
+                machine.sizeSlots() instanceof AcpiHotplug device
+                        ? new SlotResizer(machine, device, vm.onlining())
+                        : null;
     }
 
     /**
@@ -78,17 +87,20 @@ public final class ResourceControl {
 
     /** The current and the maximum vCPUs and memory. */
     public Operation.SizeState size() {
-        return hotplug.state();
+        return slots == null ? hotplug.state() : slots.state();
     }
 
-    /** Returns a spec of this VM, with the size that an elastic guest has been given since. */
+    /** Returns a spec of this VM, with the size that a guest which plugs its memory has now. */
     public VmSpec withElasticSize(VmSpec spec) {
+        if (slots != null) {
+            return slots.withCurrentSize(spec);
+        }
         return spec.maximum().elastic() == null ? spec : hotplug.withCurrentSize(spec);
     }
 
-    /** The memory that an elastic guest is limited to; 0 if only its machine limits it. */
+    /** The memory that a guest with spare RAM is limited to; 0 if only its machine limits it. */
     public long elasticLimit() {
-        return hotplug.limits(0).elasticBytes();
+        return slots == null ? hotplug.limits(0).elasticBytes() : slots.pluggedBytes();
     }
 
     /** Returns what a reboot is to apply, now that the machine has these devices. */
@@ -114,6 +126,13 @@ public final class ResourceControl {
      */
     public void applyDefinedSize(VmSpec saved, @Nullable GuestAgent agent) {
         if (config.nodes() > 1 || !(vm.stored() instanceof VmSpec definition)) {
+            return;
+        }
+        if (slots != null) {
+            Thread.ofPlatform()
+                    .daemon()
+                    .name("queztl-resize")
+                    .start(() -> resizeRestored(definition));
             return;
         }
         if (saved.hasOwnBalloon()) {
@@ -142,6 +161,26 @@ public final class ResourceControl {
         }
     }
 
+    private void resizeRestored(VmSpec definition) {
+        Operation.SizeState now = size();
+        long cpus = Math.min(definition.cpus(), now.maxCpus());
+        long bytes = Math.min(definition.memoryBytes(), now.maxMemoryBytes());
+        try {
+            if (slots != null && (cpus != now.cpus() || bytes != now.memoryBytes())) {
+                promise.claim(bytes);
+                slots.resize(cpus, bytes);
+            }
+        } catch (CommandException | ControlException e) {
+            Log.warn(
+                    ResourceControl.class,
+                    "cannot resize the restored guest",
+                    e,
+                    "repeat the change with 'queztl update'");
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
     /** Takes over the size that the guest had before a migration. */
     public void continueAt(Operation.SizeState size) {
         hotplug.continueAt(size);
@@ -157,6 +196,12 @@ public final class ResourceControl {
         if (config.nodes() > 1 && (cpus != null || memoryBytes != null)) {
             throw new ControlException(
                     "a running VM with NUMA nodes cannot be resized; stop it first.");
+        }
+        if (slots != null) {
+            if (cpus != null || memoryBytes != null) {
+                resize(slots, cpus, memoryBytes);
+            }
+            return size();
         }
         if (cpus != null) {
             hotplug.check(cpus);
@@ -181,6 +226,26 @@ public final class ResourceControl {
         return hotplug.state();
     }
 
+    private void resize(SlotResizer resizer, @Nullable Long cpus, @Nullable Long memoryBytes)
+            throws ControlException, InterruptedException {
+        vm.requireUnpaused(false);
+        try {
+            resizer.check(cpus, memoryBytes);
+            if (memoryBytes != null) {
+                promise.claim(memoryBytes);
+            }
+        } catch (CommandException e) {
+            throw new ControlException(e);
+        } catch (VmException e) {
+            throw new ControlException(e);
+        }
+        try {
+            resizer.resize(cpus, memoryBytes);
+        } finally {
+            vm.persist(resizer::withCurrentSize);
+        }
+    }
+
     /**
      * Sets the balloon's target, if {@code bytes} is not null.
      *
@@ -195,10 +260,11 @@ public final class ResourceControl {
         }
         VirtioBalloon balloon = balloons.getFirst();
         if (bytes != null) {
-            if (bytes < 0 || bytes >= config.memoryBytes()) {
+            long all = slots == null ? config.memoryBytes() : slots.pluggedBytes();
+            if (bytes < 0 || bytes >= all) {
                 throw new ControlException(
                         "the balloon cannot hold all of the guest's %s; give a smaller size."
-                                .formatted(MemorySize.format(config.memoryBytes())));
+                                .formatted(MemorySize.format(all)));
             }
             balloon.target(bytes);
         }

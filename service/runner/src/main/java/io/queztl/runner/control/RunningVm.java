@@ -283,6 +283,26 @@ public final class RunningVm {
 
     /** Like {@link #agent()}; Queztl's own scripts also run beside a suspended container. */
     synchronized GuestAgent agent(boolean forScript) throws ControlException {
+        requireUnpaused(forScript);
+        if (agent == null) {
+            throw new ControlException(
+                    "VM '%s' has no agent; start it with 'queztl run --agent'.".formatted(name));
+        }
+        return agent;
+    }
+
+    /** The agents that can bring new vCPUs and memory online. */
+    GuestOnlining onlining() {
+        boolean ours = origin() instanceof Guest.Debian || origin() instanceof Guest.Distro;
+        return new GuestOnlining(agent, ours, machine.peripherals().qemuAgent());
+    }
+
+    /**
+     * Checks that the guest runs.
+     *
+     * @param forScript a suspended container does not matter
+     */
+    synchronized void requireUnpaused(boolean forScript) throws ControlException {
         if (forScript ? machine.paused() : isPaused()) {
             throw new ControlException(
                     "VM '%s' is paused; resume it with 'queztl resume %s'.".formatted(name, name));
@@ -293,11 +313,6 @@ public final class RunningVm {
                     "VM '%s' is paused: %s; %s.".formatted(name, full.getMessage(), full.remedy()));
         }
         requirePermit();
-        if (agent == null) {
-            throw new ControlException(
-                    "VM '%s' has no agent; start it with 'queztl run --agent'.".formatted(name));
-        }
-        return agent;
     }
 
     private void requirePermit() throws ControlException {

@@ -316,7 +316,7 @@ public final class Snapshotter {
     /** The machine keeps the vCPUs that its guest has taken offline. */
     private VmSpec.Maximum maximum(long cpus, Guest booted) {
         VmSpec.Maximum given = spec.maximum();
-        return cpus < config.cpus() && !(booted instanceof Guest.Firmware)
+        return cpus < config.cpus() && !given.hasSlots() && !(booted instanceof Guest.Firmware)
                 ? new VmSpec.Maximum(config.cpus(), given.memoryBytes(), given.elastic())
                 : given;
     }

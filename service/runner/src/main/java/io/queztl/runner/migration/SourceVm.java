@@ -13,6 +13,7 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.QueztlVersion;
 import io.queztl.base.files.Home;
+import io.queztl.devices.power.AcpiHotplug;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.runner.console.InitChannel;
 import io.queztl.runner.control.ResourceControl;
@@ -107,7 +108,8 @@ public record SourceVm(
             needs.streamed().add(lock.vm().folder().relativize(file).toString());
         }
         CpuRequirements cpu = CpuRequirements.of(machine());
-        long memory = built.config().memoryBytes();
+        AcpiHotplug slots = machine().sizeSlots();
+        long memory = slots == null ? built.config().memoryBytes() : slots.memoryBytes();
         return new RunnerDescription(
                 name(),
                 QueztlVersion.TEXT,
@@ -119,7 +121,7 @@ public record SourceVm(
                         cpu.tscHertz(),
                         memory,
                         false),
-                built.config().cpus(),
+                slots == null ? built.config().cpus() : slots.cpus(),
                 memory,
                 needs.obstacles(),
                 needs.ties(),

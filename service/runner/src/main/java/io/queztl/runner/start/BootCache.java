@@ -178,6 +178,9 @@ public final class BootCache {
             kinds.add(elastic.onDemand() ? "on demand" : "limited");
             kinds.add(image == null ? "" : Long.toString(elastic.diskBytes()));
         }
+        if (spec.maximum().hasSlots()) {
+            kinds.add("slots for " + spec.mostCpus() + " and " + spec.mostMemory());
+        }
         String disk = "";
         if (image != null) {
             Path file = ImageGuest.stored(home, image).disk();

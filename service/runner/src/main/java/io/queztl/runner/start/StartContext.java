@@ -19,6 +19,8 @@ import io.queztl.vmm.config.VmConfig;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.UUID;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -120,10 +122,22 @@ public final class StartContext implements AutoCloseable {
         if (identity == null) {
             identity =
                     lock == null
-                            ? MachineIdentity.NONE
+                            ? transientIdentity()
                             : new StoredIdentity(home, lock.vm()).forRun(spec);
         }
         return identity;
+    }
+
+    /**
+     * A new system that restarts has a UUID, like the background VMs whose cached guest it shares.
+     */
+    private MachineIdentity transientIdentity() {
+        boolean fresh =
+                spec.guest() instanceof Guest.Debian debian && debian.persist() == null
+                        || spec.guest() instanceof Guest.Distro distro && distro.persist() == null;
+        return fresh && spec.restarts()
+                ? new MachineIdentity(UUID.randomUUID(), List.of(), Map.of())
+                : MachineIdentity.NONE;
     }
 
     /** Connects the VM to named networks, under the host names that it has when it joins. */

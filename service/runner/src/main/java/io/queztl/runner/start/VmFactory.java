@@ -105,7 +105,8 @@ public final class VmFactory implements AutoCloseable {
                                     || SharedRoot.of(spec) != null);
             // Only a bare guest is cached before it has seen the slots.
             boolean moved = !identity.slots().isEmpty() && !Preboot.isBare(spec);
-            bootCache = ownKernel || moved ? null : BootCache.of(home, spec, accelerator.cpuKey());
+            String machine = accelerator.cpuKey() + (identity.uuid() == null ? "" : ", a UUID");
+            bootCache = ownKernel || moved ? null : BootCache.of(home, spec, machine);
         }
         return bootCache;
     }
@@ -223,6 +224,7 @@ public final class VmFactory implements AutoCloseable {
             boolean complete = !spec.restarts() || built.vm().restarts();
             built.vm().restore();
             if (complete && cache.isIntact()) {
+                built.vm().replaceUuid();
                 return built;
             }
         } catch (VmException e) {

@@ -29,7 +29,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Timeout(2400)
 class DistroBootTest extends DistroFixture {
     private static final String IDENTITY =
-            "cat /etc/machine-id /etc/ssh/ssh_host_ed25519_key.pub | cut -c 1-80";
+            "cat /etc/machine-id /etc/ssh/ssh_host_ed25519_key.pub /sys/class/dmi/id/product_uuid | cut -c 1-80";
 
     /** cloud-init prints this in each boot, before the guest is cached. */
     private static final String BOOTED = "running 'init-local'";
@@ -105,6 +105,16 @@ class DistroBootTest extends DistroFixture {
         }
     }
 
+    private void assertResizes(String vm) throws Exception {
+        String total = "grep MemTotal /proc/meminfo | tr -dc 0-9";
+        own.done("update", vm, "--cpus=3", "--memory=1300M");
+        assertThat(sh(vm, "nproc")).isEqualTo("3\n");
+        long kibibytes = Long.parseLong(sh(vm, total));
+        assertThat(kibibytes >> 10).isBetween(1150L, 1300L);
+        own.done("update", vm, "--cpus=1", "--memory=1200M");
+        assertThat(sh(vm, "nproc; " + total)).isEqualTo("1\n" + (kibibytes - (100 << 10)));
+    }
+
     private void shutDown(String vm) throws Exception {
         own.done("shutdown", vm);
         assertThat(own.done("wait", vm)).isEqualTo("0\n");
@@ -138,7 +148,10 @@ class DistroBootTest extends DistroFixture {
         assertThat(own.done("logs", "warm")).doesNotContain(BOOTED);
         assertThat(ssh("warm", user, "hostname; ls; cat .ssh/authorized_keys"))
                 .isEqualTo("box\n" + Files.readString(folder.resolve("warm.key.pub")));
-        assertThat(sh("warm", IDENTITY).lines()).doesNotContainAnyElementsOf(identity);
+        List<String> other = sh("warm", IDENTITY).lines().toList();
+        assertThat(other).hasSize(3).doesNotContainAnyElementsOf(identity);
+        assertThat(own.done("inspect", "warm")).contains(other.getLast());
+        assertResizes("warm");
         shutDown("warm");
 
         Path console = folder.resolve("console");

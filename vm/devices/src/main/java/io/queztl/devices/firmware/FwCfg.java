@@ -93,7 +93,12 @@ public final class FwCfg implements BusDevice, Snapshottable<FwCfgState> {
 
     /** Sets an item. */
     public void item(int key, byte[] content) {
-        items.put(key, content::clone);
+        item(key, content::clone);
+    }
+
+    /** Sets an item whose content is made when the guest selects it. */
+    public void item(int key, Supplier<byte[]> content) {
+        items.put(key, content);
     }
 
     /** Sets an item of 16 bits. */

@@ -95,7 +95,8 @@ public final class Cmos implements BusDevice, Snapshottable<CmosState> {
         alarm = listener;
     }
 
-    private void memorySize(long lowRam, long highRam) {
+    /** Sets the size of RAM that firmware reads; the machine must not run. */
+    public void memorySize(long lowRam, long highRam) {
         long base = Math.min(lowRam >>> 10, 640);
         long extended = Math.clamp((lowRam >>> 10) - 1024, 0, 0xffff);
         long above16M = Math.clamp((lowRam - (16L << 20)) >> 16, 0, 0xffff);

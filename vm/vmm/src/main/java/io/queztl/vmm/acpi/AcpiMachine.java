@@ -14,6 +14,7 @@ import io.queztl.machine.cpu.Topology;
  * @param panic whether there is a port to report panics at
  * @param pci which addresses belong to the PCI bus
  * @param nodes number of NUMA nodes
+ * @param pluggedCpus how many of the vCPUs the guest boots with; 0 for a machine without hot plug
  */
 public record AcpiMachine(
         int vcpus,
@@ -23,7 +24,8 @@ public record AcpiMachine(
         boolean watchdog,
         boolean panic,
         PciWindows pci,
-        int nodes) {
+        int nodes,
+        int pluggedCpus) {
     /** A machine without the optional devices, whose addresses are given by us. */
     public AcpiMachine(int vcpus, int serialPorts, boolean i8042, boolean hpet) {
         this(
@@ -34,17 +36,29 @@ public record AcpiMachine(
                 false,
                 false,
                 PciWindows.fixed(CpuModel.PHYSICAL_BITS),
-                1);
+                1,
+                0);
     }
 
     /** Returns a copy with these optional devices. */
     public AcpiMachine with(boolean hasWatchdog, boolean hasPanic) {
-        return new AcpiMachine(vcpus, serialPorts, i8042, hpet, hasWatchdog, hasPanic, pci, nodes);
+        return new AcpiMachine(
+                vcpus, serialPorts, i8042, hpet, hasWatchdog, hasPanic, pci, nodes, pluggedCpus);
     }
 
     /** Returns a copy with that many NUMA nodes. */
     public AcpiMachine withNodes(int count) {
-        return new AcpiMachine(vcpus, serialPorts, i8042, hpet, watchdog, panic, pci, count);
+        return new AcpiMachine(
+                vcpus, serialPorts, i8042, hpet, watchdog, panic, pci, count, pluggedCpus);
+    }
+
+    /** Returns a copy with slots for vCPUs and memory, unless {@code count} is 0. */
+    public AcpiMachine withPluggedCpus(int count) {
+        return new AcpiMachine(vcpus, serialPorts, i8042, hpet, watchdog, panic, pci, nodes, count);
+    }
+
+    boolean hasHotplug() {
+        return pluggedCpus != 0;
     }
 
     Topology topology() {
@@ -58,6 +72,7 @@ public record AcpiMachine(
 
     /** Returns a copy with other PCI address windows. */
     public AcpiMachine withPci(PciWindows windows) {
-        return new AcpiMachine(vcpus, serialPorts, i8042, hpet, watchdog, panic, windows, nodes);
+        return new AcpiMachine(
+                vcpus, serialPorts, i8042, hpet, watchdog, panic, windows, nodes, pluggedCpus);
     }
 }

@@ -55,7 +55,7 @@ public final class AcpiTables {
             tables.put("SRAT", table("SRAT", 3, NumaTables.srat(machine.topology(), memory)));
             tables.put("SLIT", table("SLIT", 1, NumaTables.slit(machine.nodes())));
         }
-        if (memory.bootBytes() < memory.ramBytes()) {
+        if (memory.bootBytes() < memory.ramBytes() && !machine.hasHotplug()) {
             tables.put("SSDT", table("SSDT", 2, MemorySlots.aml(memory)));
         }
         for (byte[] table : tables.values()) {
@@ -83,7 +83,7 @@ public final class AcpiTables {
     static Map<String, byte[]> tables(AcpiMachine machine, long facs, long dsdt) {
         Map<String, byte[]> tables = new LinkedHashMap<>();
         tables.put("FACP", fadt(machine, facs, dsdt));
-        tables.put("APIC", madt(machine.topology()));
+        tables.put("APIC", madt(machine));
         if (machine.hpet()) {
             tables.put("HPET", hpet());
         }
@@ -228,20 +228,31 @@ public final class AcpiTables {
         w.u8(space).u8(bits).u8(0).u8(access).u64(address);
     }
 
-    private static byte[] madt(Topology topology) {
+    /** Returns the MADT's entry for a vCPU, which is enabled or else can be plugged. */
+    static byte[] localApic(Topology topology, int index, boolean plugged) {
+        final int enabled = 1;
+        final int onlineCapable = 2;
+        int flags = plugged ? enabled : onlineCapable;
+        int id = topology.apicId(index);
+        ByteWriter w = new ByteWriter();
+        return id < FIRST_X2APIC_ID
+                ? w.u8(0).u8(8).u8(index).u8(id).u32(flags).toBytes()
+                : w.u8(9).u8(16).u16(0).u32(id).u32(flags).u32(index).toBytes();
+    }
+
+    private static byte[] madt(AcpiMachine machine) {
+        Topology topology = machine.topology();
         int vcpus = topology.cpus();
         final int pcatCompatible = 1;
-        final int enabled = 1;
         final int activeHighLevel = 1 | 3 << 2;
         final int lint1 = 1;
         ByteWriter w = new ByteWriter().u32(Layout.LOCAL_APIC).u32(pcatCompatible);
         for (int index = 0; index < vcpus; index++) {
-            int id = topology.apicId(index);
-            if (id < FIRST_X2APIC_ID) {
-                w.u8(0).u8(8).u8(index).u8(id).u32(enabled);
-            } else {
-                w.u8(9).u8(16).u16(0).u32(id).u32(enabled).u32(index);
-            }
+            w.bytes(
+                    localApic(
+                            topology,
+                            index,
+                            !machine.hasHotplug() || index < machine.pluggedCpus()));
         }
         w.u8(1).u8(12).u8(0).u8(0).u32(Layout.IOAPIC).u32(0);
         // ISA interrupts that are not edge-triggered, active high, or not at the GSI of their

@@ -19,6 +19,11 @@ final class Aml {
     private static final int PACKAGE_OP = 0x12;
     private static final int EXTENDED_PREFIX = 0x5b;
     private static final int DEVICE_OP = 0x82;
+    private static final int REGION_OP = 0x80;
+    private static final int FIELD_OP = 0x81;
+    private static final int QUAD_WORD_FIELD_OP = 0x8f;
+    private static final int IF_OP = 0xa0;
+    private static final int LOCAL_0 = 0x60;
     private static final int DUAL_NAME_PREFIX = 0x2e;
 
     private Aml() {}
@@ -40,7 +45,63 @@ final class Aml {
 
     /** Method (name) { terms }. */
     static byte[] method(String name, byte[]... terms) {
-        return block(new byte[] {METHOD_OP}, join(name(name), new byte[] {0}, join(terms)));
+        return method(name, 0, terms);
+    }
+
+    /** Method (name, arguments) { terms }. */
+    static byte[] method(String name, int arguments, byte[]... terms) {
+        return block(
+                new byte[] {METHOD_OP},
+                join(name(name), new byte[] {(byte) arguments}, join(terms)));
+    }
+
+    /** Store (source, Local0), If (Local0) { Notify (device, Local0) }. */
+    static byte[] notificationUnlessZero(String device, String source) {
+        byte[] local = {LOCAL_0};
+        byte[] notify = join(new byte[] {(byte) NOTIFY_OP}, name(device), local);
+        return join(
+                new byte[] {STORE_OP},
+                name(source),
+                local,
+                block(new byte[] {(byte) IF_OP}, join(local, notify)));
+    }
+
+    /**
+     * OperationRegion (region, SystemMemory, address, bytes), Field (region, ByteAcc) { units }.
+     */
+    static byte[] memoryFields(String region, long address, int bytes, byte[]... units) {
+        byte[] systemMemory = {0};
+        byte[] byteAccess = {1};
+        return join(
+                new byte[] {EXTENDED_PREFIX, (byte) REGION_OP},
+                name(region),
+                systemMemory,
+                integer(address),
+                integer(bytes),
+                block(
+                        new byte[] {EXTENDED_PREFIX, (byte) FIELD_OP},
+                        join(name(region), byteAccess, join(units))));
+    }
+
+    /** A named unit of a field. */
+    static byte[] unit(String name, int bits) {
+        return join(name(name), bitCount(bits));
+    }
+
+    /** Unused bits of a field. */
+    static byte[] gap(int bits) {
+        return join(new byte[] {0}, bitCount(bits));
+    }
+
+    /** In the encoding of a package's length, which has two bytes up to 4095. */
+    private static byte[] bitCount(int bits) {
+        return new byte[] {(byte) (1 << 6 | bits & 15), (byte) (bits >>> 4)};
+    }
+
+    /** CreateQWordField (buffer, offset, name). */
+    static byte[] quadWordOf(String buffer, int offset, String name) {
+        return join(
+                new byte[] {(byte) QUAD_WORD_FIELD_OP}, name(buffer), integer(offset), name(name));
     }
 
     /** Method (name) { Notify (device, value) }. */
@@ -105,7 +166,11 @@ final class Aml {
     /** ResourceTemplate () { descriptors }, the end tag included. */
     static byte[] resources(byte[]... descriptors) {
         byte[] endTag = {0x79, 0};
-        byte[] content = join(join(descriptors), endTag);
+        return buffer(join(join(descriptors), endTag));
+    }
+
+    /** Buffer () { content }. */
+    static byte[] buffer(byte[] content) {
         return block(new byte[] {BUFFER_OP}, join(integer(content.length), content));
     }
 
@@ -200,7 +265,7 @@ final class Aml {
     }
 
     /** A path of at most two segments, such as {@code \_SB.PCI0}. */
-    private static byte[] name(String path) {
+    static byte[] name(String path) {
         ByteWriter w = new ByteWriter();
         String rest = path;
         if (rest.startsWith("\\")) {

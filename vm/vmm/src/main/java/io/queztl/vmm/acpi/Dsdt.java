@@ -41,7 +41,9 @@ final class Dsdt {
                 softOff(),
                 scope(
                         "\\_SB",
-                        processors(machine.vcpus()),
+                        machine.hasHotplug()
+                                ? HotplugSlots.aml(machine)
+                                : processors(machine.vcpus()),
                         rootBridge(machine),
                         machine.hpet() ? hpet() : new byte[0],
                         generationId(),
@@ -50,9 +52,12 @@ final class Dsdt {
                 scope(
                         "\\_GPE",
                         notifying(
-                                "_E%02X".formatted(Layout.GENERATION_EVENT),
-                                "\\_SB.VGEN",
-                                CHANGED)));
+                                "_E%02X".formatted(Layout.GENERATION_EVENT), "\\_SB.VGEN", CHANGED),
+                        machine.hasHotplug()
+                                ? Aml.method(
+                                        "_E%02X".formatted(Layout.HOTPLUG_EVENT),
+                                        Aml.name(HotplugSlots.SCAN))
+                                : new byte[0]));
     }
 
     /** \_S5: the sleep type that PM1a control takes for soft off. */
@@ -64,13 +69,13 @@ final class Dsdt {
     private static byte[] processors(int vcpus) {
         List<byte[]> devices = new ArrayList<>();
         for (int i = 0; i < vcpus; i++) {
-            devices.add(
-                    device(
-                            "C%03X".formatted(i),
-                            define("_HID", string("ACPI0007")),
-                            define("_UID", integer(i))));
+            devices.add(device("C%03X".formatted(i), processorIds(i)));
         }
         return join(devices.toArray(byte[][]::new));
+    }
+
+    static byte[] processorIds(int index) {
+        return join(define("_HID", string("ACPI0007")), define("_UID", integer(index)));
     }
 
     private static byte[] rootBridge(AcpiMachine machine) {

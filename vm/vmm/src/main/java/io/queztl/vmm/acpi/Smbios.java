@@ -2,12 +2,26 @@ package io.queztl.vmm.acpi;
 
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.vmm.layout.Layout;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /** Tells the guest who made the machine, and which one it is (SMBIOS 3.0, DMTF DSP0134). */
 public final class Smbios {
     private static final String VENDOR = "Queztl";
+    private static final String PRODUCT = "Queztl VM";
+
+    /** A loaded Linux lies in this range of RAM. */
+    private static final long KERNEL_START = 16L << 20, KERNEL_END = 128L << 20;
+
+    /** Linux's copies of the product's name and of the UUID, each aligned to four bytes. */
+    private static final String KERNEL_COPY = PRODUCT + "\0{3}[0-9a-f-]{36}\0";
+
+    private static final int COPY_UUID = 12, COPY_BYTES = 49;
     private static final int ENTRY_BYTES = 24, ENTRY_CHECKSUM = 5, STRUCTURES_OFFSET = 32;
     private static final int BIOS = 0, SYSTEM = 1, CHASSIS = 3, END = 127;
 
@@ -21,9 +35,35 @@ public final class Smbios {
     }
 
     /**
+     * Replaces the UUID of a machine whose Linux has booted with another. The kernel has kept it as
+     * text among its early allocations (drivers/firmware/dmi_scan.c), and shows that in sysfs.
+     */
+    public static void replaceUuid(GuestMemory memory, UUID uuid) {
+        write(memory, uuid);
+        long start =
+                ByteBuffer.wrap(PRODUCT.getBytes(StandardCharsets.US_ASCII))
+                        .order(ByteOrder.LITTLE_ENDIAN)
+                        .getLong();
+        MemorySegment ram = memory.ram();
+        long end = Math.min(KERNEL_END, memory.bootBytes()) - COPY_BYTES;
+        for (long at = KERNEL_START; at < end; at += Integer.BYTES) {
+            if (ram.get(ValueLayout.JAVA_LONG_UNALIGNED, at) == start && isKernelCopy(memory, at)) {
+                memory.write(at + COPY_UUID, uuid.toString().getBytes(StandardCharsets.US_ASCII));
+                return;
+            }
+        }
+    }
+
+    private static boolean isKernelCopy(GuestMemory memory, long address) {
+        byte[] bytes = new byte[COPY_BYTES];
+        memory.read(address, bytes, 0, bytes.length);
+        return new String(bytes, StandardCharsets.ISO_8859_1).matches(KERNEL_COPY);
+    }
+
+    /**
      * Returns the structures.
      *
-     * @param uuid null for a machine that may be cached, whose copies would all have the same
+     * @param uuid null for none
      */
     public static byte[] structures(@Nullable UUID uuid) {
         return new ByteWriter()
@@ -84,7 +124,7 @@ public final class Smbios {
                         .u64(Long.reverseBytes(low))
                         .u8(wokenByPowerSwitch)
                         .zeros(2); // SKU, family
-        return structure(SYSTEM, fields, VENDOR, "Queztl VM");
+        return structure(SYSTEM, fields, VENDOR, PRODUCT);
     }
 
     private static byte[] chassis() {

@@ -127,6 +127,11 @@ final class LinuxLoader {
         memory.write64(params + 0x250, Layout.SETUP_DATA);
         memory.write64(params + ACPI_RSDP, rsdp);
 
+        writeMemoryMap(memory);
+    }
+
+    static void writeMemoryMap(GuestMemory memory) {
+        long params = Layout.BOOT_PARAMS;
         List<MemoryMap.Entry> map = MemoryMap.of(memory);
         memory.write8(params + E820_ENTRIES, map.size());
         long at = params + E820_TABLE;

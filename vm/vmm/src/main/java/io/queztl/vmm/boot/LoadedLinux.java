@@ -53,6 +53,11 @@ public final class LoadedLinux {
         memory.write(Layout.COMMAND_LINE, BootLoader.commandLine(line, field(CMDLINE_SIZE)));
     }
 
+    /** Gives the kernel all of {@link GuestMemory#bootBytes}, which may have grown. */
+    public void rewriteMemoryMap() {
+        LinuxLoader.writeMemoryMap(memory);
+    }
+
     /** Returns a file of the initramfs's first archive; null if it is missing or compressed. */
     public byte @Nullable [] file(String name) {
         return Initrd.find(new Bytes(initrd()), name);

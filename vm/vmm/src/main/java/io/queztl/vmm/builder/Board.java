@@ -24,6 +24,7 @@ import io.queztl.machine.memory.GuestMemory;
 import io.queztl.machine.node.Distribution;
 import io.queztl.machine.time.TimerThread;
 import io.queztl.machine.time.VmClock;
+import io.queztl.vmm.acpi.AcpiMachine;
 import io.queztl.vmm.config.MachineIdentity;
 import io.queztl.vmm.config.VfioConfig;
 import io.queztl.vmm.config.VmConfig;
@@ -142,6 +143,12 @@ final class Board {
     /** Null without a PS/2 keyboard. Set with the chipset. */
     @Nullable I8042 keyboard;
 
+    /** Null unless the host plugs vCPUs and memory. Set with the chipset. */
+    @Nullable HotSize hotSize;
+
+    /** Describes the machine as it is now to a kernel that is loaded and has not run. */
+    Runnable rewriteTables = () -> {};
+
     private final Pic pic;
 
     /**
@@ -208,6 +215,16 @@ final class Board {
         } catch (IOException e) {
             throw saved.unusable(e);
         }
+    }
+
+    /** How many vCPUs the guest has. */
+    int pluggedCpus() {
+        return hotSize == null ? cpus.size() : hotSize.slots().cpus();
+    }
+
+    /** Returns a machine's description with the vCPUs that are plugged now. */
+    AcpiMachine current(AcpiMachine machine) {
+        return hotSize == null ? machine : machine.withPluggedCpus(pluggedCpus());
     }
 
     /** Gives the other nodes of a distributed VM their shares of what was loaded into RAM. */

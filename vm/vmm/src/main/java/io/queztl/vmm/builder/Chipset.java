@@ -43,17 +43,20 @@ final class Chipset {
         Pit pit = board.parts.add("pit", new Pit(hpet.intervalTimerLine(), board.timers));
         board.ports.add(Layout.PIT_PORT, Pit.PORTS, pit);
         board.ports.add(Layout.PORT_B, 1, pit.systemControl());
-        long all = board.memory.ramBytes();
-        long low = board.memory.regions().getFirst().bytes();
+        boolean hotplug = board.config.hasHotplug();
+        long all = hotplug ? board.memory.bootBytes() : board.memory.ramBytes();
+        long low = Math.min(board.memory.regions().getFirst().bytes(), all);
         Cmos cmos = new Cmos(hpet.realTimeClockLine(), board.timers, low, all - low);
         board.parts.add("cmos", cmos);
         board.ports.add(Layout.RTC_PORT, Cmos.PORTS, cmos);
         AcpiPm power = addPower();
         cmos.onAlarm(power::clockAlarm);
         board.ports.add(Layout.HOST_DATE_PORT, HostDate.PORTS, new HostDate(board.clock));
-        // A container whose limit is near the host's size has no spare memory, but a balloon.
-        if (board.memory.bootBytes() < all
+        if (hotplug) {
+            board.hotSize = new HotSize(board, power, cmos);
+        } else if (board.memory.bootBytes() < all
                 || !board.config.devices(BalloonConfig.class).isEmpty()) {
+            // A container whose limit is near the host's size has no spare memory, but a balloon.
             board.ports.add(
                     Layout.SPARE_MEMORY_PORT, SpareMemory.PORTS, new SpareMemory(board.memory));
         }

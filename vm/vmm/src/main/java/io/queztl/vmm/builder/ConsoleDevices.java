@@ -12,6 +12,7 @@ import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -62,17 +63,32 @@ final class ConsoleDevices {
         }
         ConsolePort port = ConsolePort.named(AGENT);
         board.peripherals.agent(port);
+        addAgentPorts(List.of(port), saved);
+    }
+
+    /** Adds the port of qemu-guest-agent alone, if the machine is to have it and has no agent. */
+    void addQemuAgent(@Nullable SavedMachine saved) {
+        if (board.peripherals.agent() == null && board.config.hasHotplug()) {
+            addAgentPorts(List.of(), saved);
+        }
+    }
+
+    private void addAgentPorts(List<ConsolePort> ours, @Nullable SavedMachine saved) {
         boolean wanted =
                 board.config.firmware() != null
                         && board.config.devices(PortConfig.class).stream()
                                 .noneMatch(own -> own.name().equals(QemuAgent.PORT));
-        if (!wanted || !board.keeps(QEMU_AGENT, saved, true)) {
-            plug(new VirtioConsole("agent", board.memory, List.of(port)));
-            return;
+        QemuAgent other = wanted && board.keeps(QEMU_AGENT, saved, true) ? new QemuAgent() : null;
+        List<ConsolePort> all = new ArrayList<>(ours);
+        if (other != null) {
+            all.add(other.port());
         }
-        QemuAgent other = new QemuAgent();
-        plug(new VirtioConsole("agent", board.memory, List.of(port, other.port())));
-        board.peripherals.qemuAgent(board.parts.add(QEMU_AGENT, other));
+        if (!all.isEmpty()) {
+            plug(new VirtioConsole("agent", board.memory, all));
+        }
+        if (other != null) {
+            board.peripherals.qemuAgent(board.parts.add(QEMU_AGENT, other));
+        }
     }
 
     private void plug(VirtioConsole device) {

@@ -14,6 +14,7 @@ import io.queztl.vmm.acpi.AcpiMachine;
 import io.queztl.vmm.acpi.PciWindows;
 import io.queztl.vmm.acpi.Smbios;
 import io.queztl.vmm.config.FirmwareConfig;
+import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.layout.Layout;
 import java.lang.foreign.MemorySegment;
@@ -73,8 +74,13 @@ final class FirmwareDevices {
     }
 
     /** Makes guest memory; what is new has the ROM in it. */
-    GuestMemory memory(long bytes, Backing backing) {
-        long low = bytes > Layout.FIRMWARE_ECAM ? Layout.FIRMWARE_LOW_RAM : Layout.FIRMWARE_ECAM;
+    GuestMemory memory(VmConfig machine, Backing backing) {
+        long bytes = machine.memoryBytes();
+        // Firmware may put devices where it does not know of spare RAM.
+        long low =
+                bytes > Layout.FIRMWARE_ECAM || machine.hasHotplug()
+                        ? Layout.FIRMWARE_LOW_RAM
+                        : Layout.FIRMWARE_ECAM;
         GuestMemory memory = new GuestMemory(bytes, low, rom.length, backing);
         if (backing instanceof Backing.Fresh) {
             memory.rom().copyFrom(MemorySegment.ofArray(rom));
@@ -105,12 +111,17 @@ final class FirmwareDevices {
         }
         board.ports.add(Layout.PM_PORT + SmiControl.OFFSET, SmiControl.PORTS, new SmiControl());
         FwCfg cfg = board.parts.add("fw-cfg", new FwCfg(memory));
-        cfg.item(FwCfg.RAM_SIZE, little(8).putLong(memory.ramBytes()).array());
+        cfg.item(FwCfg.RAM_SIZE, () -> little(8).putLong(memory.bootBytes()).array());
         cfg.item16(FwCfg.NO_GRAPHIC, 1);
-        cfg.item16(FwCfg.CPUS, board.config.cpus());
+        cfg.item(FwCfg.CPUS, () -> little(2).putShort((short) board.pluggedCpus()).array());
         cfg.item16(FwCfg.MAX_CPUS, board.config.cpus());
         cfg.item16(FwCfg.BOOT_MENU, 0);
-        cfg.file("etc/e820", e820(memory));
+        cfg.file("etc/e820", E820_ENTRY * memory.regions().size(), () -> e820(memory));
+        if (board.config.hasHotplug()) {
+            // Firmware puts 64-bit BARs above this address.
+            long end = Math.max(memory.address(memory.ramBytes()), Layout.HIGH_RAM_START);
+            cfg.file("etc/reserved-memory-end", little(8).putLong(end).array());
+        }
         cfg.file("etc/sercon-port", little(2).putShort((short) serialPort()).array());
         if (!bootOrder.isEmpty()) {
             String list = String.join("\n", bootOrder) + "\0";
@@ -124,7 +135,8 @@ final class FirmwareDevices {
         if (vga && vgaBios != null) {
             cfg.file("vgaroms/vgabios.bin", vgaBios);
         }
-        Supplier<AcpiLinker> tables = () -> AcpiLinker.of(machine.withPci(pci(board, bridge)));
+        Supplier<AcpiLinker> tables =
+                () -> AcpiLinker.of(board.current(machine).withPci(pci(board, bridge)));
         cfg.file(AcpiLinker.TABLES_FILE, TABLES_BYTES, () -> tables.get().tables());
         cfg.file(AcpiLinker.RSDP_FILE, RSDP_BYTES, () -> tables.get().rsdp());
         cfg.file(AcpiLinker.SCRIPT_FILE, SCRIPT_BYTES, () -> tables.get().script());
@@ -154,7 +166,10 @@ final class FirmwareDevices {
     private static byte[] e820(GuestMemory memory) {
         ByteBuffer map = little(E820_ENTRY * memory.regions().size());
         for (RamRegion r : memory.regions()) {
-            map.putLong(r.guestPhysical()).putLong(r.bytes()).putInt(E820_RAM);
+            long bytes = Math.min(r.bytes(), memory.bootBytes() - r.ramOffset());
+            if (bytes > 0) {
+                map.putLong(r.guestPhysical()).putLong(bytes).putInt(E820_RAM);
+            }
         }
         return map.array();
     }

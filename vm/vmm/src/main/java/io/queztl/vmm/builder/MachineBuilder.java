@@ -18,6 +18,7 @@ import io.queztl.vmm.acpi.PciWindows;
 import io.queztl.vmm.acpi.Smbios;
 import io.queztl.vmm.boot.BootEntry;
 import io.queztl.vmm.boot.BootLoader;
+import io.queztl.vmm.boot.LoadedLinux;
 import io.queztl.vmm.config.FirmwareConfig;
 import io.queztl.vmm.config.GpuConfig;
 import io.queztl.vmm.config.MachineIdentity;
@@ -247,11 +248,15 @@ public final class MachineBuilder {
                                 !config.devices(WatchdogConfig.class).isEmpty(),
                                 !config.devices(PanicConfig.class).isEmpty())
                         .withNodes(config.nodes())
+                        .withPluggedCpus(config.pluggedCpus())
                         .withPci(PciWindows.fixed(board.physicalBits));
         if (firmware != null) {
             firmware.watch(board.peripherals.disks());
-        } else if (origin == null && incoming == null) {
-            load(machine, board);
+        } else {
+            board.rewriteTables = () -> rewriteTables(board.current(machine), memory);
+            if (origin == null && incoming == null) {
+                load(machine, board);
+            }
         }
         Chipset chipset = new Chipset(board);
         AcpiPm power = chipset.addTimersAndPower();
@@ -272,7 +277,7 @@ public final class MachineBuilder {
     private GuestMemory memory(@Nullable FirmwareDevices firmware, Backing backing) {
         return firmware == null
                 ? new GuestMemory(config.memoryBytes(), GuestMemory.LOW_RAM_LIMIT, 0, backing)
-                : firmware.memory(config.memoryBytes(), backing);
+                : firmware.memory(config, backing);
     }
 
     private GuestMemory memory(@Nullable FirmwareDevices firmware, SavedMachine origin) {
@@ -316,6 +321,13 @@ public final class MachineBuilder {
         board.parts.add("pci", bridge);
         slots.complete();
         return slots;
+    }
+
+    private static void rewriteTables(AcpiMachine machine, GuestMemory memory) {
+        AcpiTables.write(memory, machine);
+        if (LoadedLinux.in(memory) instanceof LoadedLinux linux) {
+            linux.rewriteMemoryMap();
+        }
     }
 
     private void load(AcpiMachine machine, Board board) {

@@ -77,7 +77,7 @@ final class OptionalDevices {
     }
 
     /**
-     * Adds all of them, in order; a device with all named ports comes last.
+     * Adds all of them, in order; the devices with named ports come last.
      *
      * @param saved what the machine is restored from, or null
      * @throws VmException if the host cannot give what one of them needs
@@ -107,6 +107,7 @@ final class OptionalDevices {
             }
         }
         consoles.addPorts();
+        consoles.addQemuAgent(saved);
     }
 
     private static int countPciDevices(VmConfig config) {
@@ -146,7 +147,8 @@ final class OptionalDevices {
                     VmException.Code.CONFIGURATION,
                     "the balloon would take all of the guest's memory; use a smaller --balloon.");
         }
-        VirtioBalloon device = new VirtioBalloon("balloon", board.memory);
+        VirtioBalloon device =
+                new VirtioBalloon("balloon", board.memory, board.config.hasHotplug());
         slots.add(device, VirtioBalloon.PCI_CLASS).target(config.target());
     }
 

@@ -7,6 +7,7 @@ import io.queztl.linux.SparseCopy;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.machine.memory.RamFile;
 import io.queztl.machine.memory.RamRegion;
+import io.queztl.vmm.acpi.Smbios;
 import io.queztl.vmm.boot.LoadedLinux;
 import io.queztl.vmm.snapshot.MachineState;
 import io.queztl.vmm.snapshot.SavedMachine;
@@ -14,6 +15,7 @@ import io.queztl.vmm.snapshot.SavedPowerOn;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.util.Set;
+import java.util.UUID;
 import java.util.function.Consumer;
 
 /**
@@ -95,6 +97,10 @@ final class PowerOn implements AutoCloseable {
                 (at, pages) -> MemorySegment.copy(pages, 0, ram, at, pages.byteSize()));
         if (LoadedLinux.in(guest) instanceof LoadedLinux linux) {
             amendment.accept(linux);
+            if (board.identity.uuid() instanceof UUID uuid) {
+                // The memory may be that of another VM's power-on.
+                Smbios.write(guest, uuid);
+            }
         }
         board.reset(state);
     }

@@ -2,6 +2,7 @@ package io.queztl.vmm.builder;
 
 import io.queztl.devices.legacy.OutputBuffer;
 import io.queztl.devices.legacy.Serial;
+import io.queztl.devices.power.AcpiHotplug;
 import io.queztl.devices.virtio.VirtioDevice;
 import io.queztl.devices.virtio.block.VirtioBlock;
 import io.queztl.devices.virtio.console.QemuAgent;
@@ -15,6 +16,7 @@ import io.queztl.machine.memory.RamFile;
 import io.queztl.machine.node.Distribution;
 import io.queztl.machine.state.Snapshottable;
 import io.queztl.machine.time.Clock;
+import io.queztl.vmm.acpi.Smbios;
 import io.queztl.vmm.boot.LoadedLinux;
 import io.queztl.vmm.boot.SpareMemory;
 import io.queztl.vmm.config.DiskConfig;
@@ -30,6 +32,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
@@ -113,6 +116,9 @@ public final class VirtualMachine implements AutoCloseable {
         this.accelerator = accelerator;
         events = new VcpuEvents(board);
         vcpus = board.cpus.stream().map(cpu -> new VcpuThread(cpu, events)).toList();
+        if (board.hotSize != null) {
+            board.hotSize.threads(vcpus);
+        }
         board.inputGate.watch(() ->
                 vcpus.stream().anyMatch(VcpuThread::isWorking) || board.input.isStorageBusy());
         for (VcpuThread vcpu : vcpus) {
@@ -279,6 +285,13 @@ public final class VirtualMachine implements AutoCloseable {
         });
     }
 
+    /** Gives a Linux that has booted for another VM the UUID of this one; before the start. */
+    public void replaceUuid() {
+        if (board.identity.uuid() instanceof UUID uuid) {
+            Smbios.replaceUuid(board.memory, uuid);
+        }
+    }
+
     /** Completes the start, once the vCPUs' threads exist. */
     void release(boolean paused) {
         // What a restored device had to do waits for this.
@@ -315,6 +328,11 @@ public final class VirtualMachine implements AutoCloseable {
             hotDevices = new HotDevices(this, board, slots, saver);
         }
         return hotDevices;
+    }
+
+    /** The slots for vCPUs and memory; null if the machine has none. */
+    public @Nullable AcpiHotplug sizeSlots() {
+        return board.hotSize == null ? null : board.hotSize.slots();
     }
 
     /** The internals that a migration works with. */

@@ -28,6 +28,8 @@ import org.jspecify.annotations.Nullable;
  * @param nodes number of NUMA nodes, each with the same share of vCPUs and RAM
  * @param timeScale how many seconds of the host one second of the guest takes
  * @param spareBytes the part of the RAM that the guest does not boot with, and may plug later
+ * @param pluggedCpus how many vCPUs the guest boots with, if the host plugs the others and the
+ *     spare RAM; else 0
  */
 public record VmConfig(
         int cpus,
@@ -43,7 +45,8 @@ public record VmConfig(
         List<DeviceConfig> devices,
         int nodes,
         int timeScale,
-        long spareBytes) {
+        long spareBytes,
+        int pluggedCpus) {
     /** The most vCPUs a VM can have. */
     public static final int MAX_CPUS = Topology.MAX_APIC_ID;
 
@@ -161,6 +164,16 @@ public record VmConfig(
         return change(b -> b.spareBytes = bytes);
     }
 
+    /** Returns a copy with another {@link #pluggedCpus}. */
+    public VmConfig withPluggedCpus(int count) {
+        return change(b -> b.pluggedCpus = count);
+    }
+
+    /** Whether the host plugs vCPUs and memory while the guest runs. */
+    public boolean hasHotplug() {
+        return pluggedCpus != 0;
+    }
+
     /** The memory that the guest boots with. */
     public long bootMemory() {
         return memoryBytes - spareBytes;
@@ -253,6 +266,7 @@ public record VmConfig(
         fields.nodes = nodes;
         fields.timeScale = timeScale;
         fields.spareBytes = spareBytes;
+        fields.pluggedCpus = pluggedCpus;
         change.accept(fields);
         return fields.config();
     }
@@ -273,6 +287,7 @@ public record VmConfig(
         private int nodes = 1;
         private int timeScale = 1;
         private long spareBytes;
+        private int pluggedCpus;
 
         Fields(@Nullable Path kernel, @Nullable FirmwareConfig firmware) {
             this.kernel = kernel;
@@ -294,7 +309,8 @@ public record VmConfig(
                     devices,
                     nodes,
                     timeScale,
-                    spareBytes);
+                    spareBytes,
+                    pluggedCpus);
         }
     }
 

@@ -14,6 +14,7 @@ import io.queztl.machine.memory.GuestMemory;
  * 0xC000_0000  end of low RAM, start of the 32-bit PCI MMIO window
  * 0xE000_0000  ECAM, 1 MiB (reserved)
  * 0xFEC0_0000  IOAPIC     0xFED0_0000 HPET     0xFED5_0000 generation ID
+ * 0xFED6_0000  slots for vCPUs and memory
  * 0xFEE0_0000  local APIC and MSI
  * 0xFF00_0000  ROM and flash of firmware, up to 4 GiB
  * 4 GiB        the rest of the RAM
@@ -128,6 +129,9 @@ public final class Layout {
     /** The generation ID, sixteen bytes; on a page of its own, which guests may cache. */
     public static final long GENERATION_ID = 0xfed5_0000L;
 
+    /** The registers of the slots for vCPUs and memory. */
+    public static final long HOTPLUG = 0xfed6_0000L;
+
     /** Local APIC page, and the MSI doorbell range of 1 MiB. */
     public static final long LOCAL_APIC = 0xfee0_0000L;
 
@@ -240,6 +244,9 @@ public final class Layout {
 
     /** The general-purpose event of a new generation ID. */
     public static final int GENERATION_EVENT = 5;
+
+    /** The general-purpose event of a change in the slots for vCPUs and memory. */
+    public static final int HOTPLUG_EVENT = 2;
 
     /** SLP_TYP of S5 (soft off) in PM1a control, as \_S5 tells the guest. */
     public static final int S5_SLEEP_TYPE = 5;

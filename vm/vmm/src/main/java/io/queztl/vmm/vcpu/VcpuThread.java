@@ -1,5 +1,6 @@
 package io.queztl.vmm.vcpu;
 
+import io.queztl.machine.cpu.CpuState;
 import io.queztl.machine.cpu.Vcpu;
 import io.queztl.machine.cpu.VcpuExit;
 import java.util.List;
@@ -67,6 +68,7 @@ public final class VcpuThread {
     private volatile State state = State.PAUSED;
     private volatile boolean started;
     private volatile boolean parked;
+    private volatile boolean plugged = true;
     private @Nullable Consumer<Vcpu> tracer;
 
     /**
@@ -110,6 +112,19 @@ public final class VcpuThread {
     /** Where the thread is at this moment. */
     public StackTraceElement[] stack() {
         return thread.getStackTrace();
+    }
+
+    /** Sets whether the machine has this vCPU. If not, it runs no guest code in any state. */
+    public void plugged(boolean present) {
+        if (plugged != present) {
+            plugged = present;
+            send(new Command.Call(() -> {}));
+        }
+    }
+
+    /** Whether the machine has this vCPU. */
+    public boolean isPlugged() {
+        return plugged;
     }
 
     /** Lets the vCPU run; returns at once. */
@@ -160,6 +175,17 @@ public final class VcpuThread {
                     }
                 }));
         return result;
+    }
+
+    /** Whether the guest has started this vCPU; false also if its thread does not answer. */
+    public boolean isStarted() throws InterruptedException {
+        try {
+            CpuState.Events events =
+                    call(cpu -> cpu.state().events()).get(COUNT_MILLIS, TimeUnit.MILLISECONDS);
+            return !events.waitForSipi() && !events.initPending();
+        } catch (CancellationException | ExecutionException | TimeoutException e) {
+            return false;
+        }
     }
 
     /** Has vCPUs count what they have done so far: hot code is counted once it is left. */
@@ -217,12 +243,14 @@ public final class VcpuThread {
             while (state != State.FINISHED) {
                 drain();
                 switch (state) {
-                    case PAUSED -> {
-                        if (commands.isEmpty()) {
-                            LockSupport.park(this);
+                    case PAUSED -> awaitCommand();
+                    case RUNNING -> {
+                        if (plugged) {
+                            handle(vcpu.run());
+                        } else {
+                            awaitCommand();
                         }
                     }
-                    case RUNNING -> handle(vcpu.run());
                     case FINISHED -> {}
                 }
             }
@@ -232,6 +260,12 @@ public final class VcpuThread {
         } finally {
             state = State.FINISHED;
             drain();
+        }
+    }
+
+    private void awaitCommand() {
+        if (commands.isEmpty()) {
+            LockSupport.park(this);
         }
     }
 
@@ -258,7 +292,7 @@ public final class VcpuThread {
 
     /** Whether it runs guest code, or would if the host gave it a CPU. Any thread may call. */
     public boolean isWorking() {
-        return state == State.RUNNING && !parked;
+        return state == State.RUNNING && plugged && !parked;
     }
 
     private void handle(VcpuExit exit) {

@@ -21,6 +21,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The tables as a guest finds them, and as ACPICA's compiler reads them. */
@@ -45,7 +46,7 @@ class AcpiTablesTest {
     @ValueSource(ints = {1, 2, 4, 255, 256, AcpiTables.MAXIMUM_VCPUS})
     void write_allTablesHaveChecksumZeroAndFit(int vcpus) {
         try (GuestMemory memory = new GuestMemory(RAM)) {
-            Map<String, byte[]> tables = find(memory, vcpus);
+            Map<String, byte[]> tables = find(memory, vcpus, 0);
             assertThat(tables).containsKeys("XSDT", "FACP", "APIC", "HPET", "MCFG", "WDAT", "DSDT");
             tables.forEach((name, bytes) -> assertThat(sum(bytes, bytes.length)).as(name).isZero());
         }
@@ -72,7 +73,7 @@ class AcpiTablesTest {
     @Test
     void madt_namesEveryVcpuOnce() {
         try (GuestMemory memory = new GuestMemory(RAM)) {
-            byte[] madt = Objects.requireNonNull(find(memory, 300).get("APIC"));
+            byte[] madt = Objects.requireNonNull(find(memory, 300, 0).get("APIC"));
             int local = 0;
             int x2 = 0;
             for (int at = 44; at < madt.length; at += madt[at + 1]) {
@@ -87,13 +88,13 @@ class AcpiTablesTest {
     @Test
     void dsdt_namesTheGenerationId() {
         try (GuestMemory memory = new GuestMemory(RAM)) {
-            byte[] dsdt = Objects.requireNonNull(find(memory, 1).get("DSDT"));
+            byte[] dsdt = Objects.requireNonNull(find(memory, 1, 0).get("DSDT"));
             assertThat(new String(dsdt, StandardCharsets.ISO_8859_1))
                     // What Linux and Windows match, and the address as low and high half.
                     .contains("VM_Gen_Counter\0", "VMGENCTR\0", "ADDR\22\10\2\14\0\0\325\376\0")
                     // Method (_E05) { Notify (\_SB.VGEN, 0x80) }
                     .contains("_E05\0\206\\._SB_VGEN\12\200");
-            byte[] fadt = Objects.requireNonNull(find(memory, 1).get("FACP"));
+            byte[] fadt = Objects.requireNonNull(find(memory, 1, 0).get("FACP"));
             assertThat(fadt[80] | fadt[81] << 8).isEqualTo(Layout.GPE0_PORT);
             assertThat(fadt[92]).isEqualTo((byte) 4);
         }
@@ -108,11 +109,11 @@ class AcpiTablesTest {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {1, 300})
-    void tables_areAcceptedByAcpica(int vcpus, @TempDir Path folder) throws Exception {
+    @CsvSource({"1, 0", "300, 0", "4, 2"})
+    void tables_areAcceptedByAcpica(int vcpus, int plugged, @TempDir Path folder) throws Exception {
         Prerequisites.require(iaslExists(), "iasl is not installed");
         try (GuestMemory memory = new GuestMemory(RAM)) {
-            for (Map.Entry<String, byte[]> table : find(memory, vcpus).entrySet()) {
+            for (Map.Entry<String, byte[]> table : find(memory, vcpus, plugged).entrySet()) {
                 String name = table.getKey().toLowerCase(Locale.ROOT);
                 Files.write(folder.resolve(name + ".aml"), table.getValue());
                 String disassembly = run(folder, "iasl", "-d", name + ".aml");
@@ -163,8 +164,10 @@ class AcpiTablesTest {
     }
 
     /** Follows the pointers from the RSDP as a guest does. */
-    private static Map<String, byte[]> find(GuestMemory memory, int vcpus) {
-        long rsdp = AcpiTables.write(memory, AcpiMachine.of(vcpus).with(true, true));
+    private static Map<String, byte[]> find(GuestMemory memory, int vcpus, int plugged) {
+        long rsdp =
+                AcpiTables.write(
+                        memory, AcpiMachine.of(vcpus).with(true, true).withPluggedCpus(plugged));
         long xsdt = memory.read64(rsdp + 24);
         List<Long> addresses = new ArrayList<>(List.of(xsdt));
         int bytes = memory.read32(xsdt + 4);

@@ -32,6 +32,7 @@ public final class VirtioBalloon extends VirtioDevice implements Snapshottable<V
     /** Page numbers that are worked on together. */
     private static final int BATCH = 1024;
 
+    private final boolean exact;
     private final DescriptorChain chain;
     private final int[] pages = new int[BATCH];
     private final byte[] bytes = new byte[BATCH * 4];
@@ -49,6 +50,15 @@ public final class VirtioBalloon extends VirtioDevice implements Snapshottable<V
      * @param name for threads and messages
      */
     public VirtioBalloon(String name, GuestMemory memory) {
+        this(name, memory, false);
+    }
+
+    /**
+     * A balloon with a target of nothing.
+     *
+     * @param exact the guest gives up the target and nothing else, and takes that off its total
+     */
+    public VirtioBalloon(String name, GuestMemory memory, boolean exact) {
         super(
                 name,
                 DEVICE_ID,
@@ -61,11 +71,12 @@ public final class VirtioBalloon extends VirtioDevice implements Snapshottable<V
                 QUEUE_SIZE,
                 QUEUE_SIZE);
         chain = new DescriptorChain(memory);
+        this.exact = exact;
     }
 
     @Override
     protected long deviceFeatures() {
-        return F_STATISTICS | F_DEFLATE_ON_OOM | F_HINTS | F_REPORTS;
+        return exact ? F_STATISTICS : F_STATISTICS | F_DEFLATE_ON_OOM | F_HINTS | F_REPORTS;
     }
 
     // ---- the host's side; any thread
@@ -89,6 +100,11 @@ public final class VirtioBalloon extends VirtioDevice implements Snapshottable<V
     /** Bytes that the guest does without, as it says. */
     public long actual() {
         return getConfig(ACTUAL, 4) * PAGE;
+    }
+
+    /** Whether the guest has a driver that reports statistics. */
+    public boolean isDriven() {
+        return negotiated(F_STATISTICS);
     }
 
     /**

@@ -77,7 +77,12 @@ public final class QemuAgent implements Snapshottable<QemuAgent.State> {
     }
 
     private static String request(String command) {
-        return "{\"execute\":\"" + command + "\"}\n";
+        return request(command, "{}");
+    }
+
+    private static String request(String command, String arguments) {
+        String rest = arguments.equals("{}") ? "" : ",\"arguments\":" + arguments;
+        return "{\"execute\":\"" + command + "\"" + rest + "}\n";
     }
 
     /**
@@ -86,6 +91,12 @@ public final class QemuAgent implements Snapshottable<QemuAgent.State> {
      * @return the reply; null if the agent does not run, refuses, or does not answer in time
      */
     public @Nullable String call(String command, Duration limit) throws InterruptedException {
+        return call(command, "{}", limit);
+    }
+
+    /** Like {@link #call(String, Duration)}, with a JSON object of arguments. */
+    public @Nullable String call(String command, String arguments, Duration limit)
+            throws InterruptedException {
         long end = System.nanoTime() + limit.toNanos();
         if (!isRunning() || !turn.tryLock(limit.toNanos(), TimeUnit.NANOSECONDS)) {
             return null;
@@ -98,7 +109,7 @@ public final class QemuAgent implements Snapshottable<QemuAgent.State> {
                             + "{\"execute\":\"guest-sync-delimited\",\"arguments\":{\"id\":"
                             + mark
                             + "}}\n");
-            send(request(command));
+            send(request(command, arguments));
             boolean next = false;
             while (end - System.nanoTime() > 0
                     && replies.poll(end - System.nanoTime(), TimeUnit.NANOSECONDS)
