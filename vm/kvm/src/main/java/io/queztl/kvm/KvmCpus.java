@@ -91,6 +91,7 @@ final class KvmCpus implements VmCpus {
         }
         apics.attach(vcpus);
         parameters.memory().mappingWatcher(this::remapped);
+        parameters.memory().plugWatcher(slots::plugUpTo);
     }
 
     private static void prepare(DeviceFile kvm, DeviceFile vm) {

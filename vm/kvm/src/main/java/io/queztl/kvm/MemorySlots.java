@@ -30,6 +30,9 @@ final class MemorySlots implements BarMapper {
     /** What a chipset may hide under ROM; a slot of its own, so that the rest of RAM stays. */
     private static final long SHADOW = 0xc_0000, SHADOW_END = 0x10_0000;
 
+    /** Slots of RAM end at multiples of this, so that a guest cannot ask for many. */
+    private static final long STEP = 1L << 30;
+
     private record Slot(int number, long start, long bytes, long ramOffset, boolean readOnly) {
         long end() {
             return start + bytes;
@@ -45,11 +48,14 @@ final class MemorySlots implements BarMapper {
     private final BitSet numbers = new BitSet();
     private boolean logging;
 
+    /** The RAM below this address has slots. */
+    private long ramEnd;
+
     /** The numbers of the slots with a host device's memory, by their addresses. */
     private final Map<Long, Integer> devices = new HashMap<>();
 
     /**
-     * Gives KVM all of the memory.
+     * Gives KVM the memory that the guest boots with.
      *
      * @param rings null if it notes written pages in a bitmap for each slot
      * @throws io.queztl.linux.LinuxException when KVM refuses
@@ -59,19 +65,30 @@ final class MemorySlots implements BarMapper {
         this.vm = vm;
         this.memory = memory;
         long rom = memory.rom().byteSize();
-        for (RamRegion r : memory.regions()) {
-            long start = r.guestPhysical();
-            long end = start + r.bytes();
-            long at = start;
-            if (rom != 0 && start == 0 && end > SHADOW_END) {
-                add(0, SHADOW, r.ramOffset(), false);
-                add(SHADOW, SHADOW_END - SHADOW, r.ramOffset() + SHADOW, false);
-                at = SHADOW_END;
-            }
-            add(at, end - at, r.ramOffset() + at - start, false);
+        if (rom != 0 && memory.bootEnd() > SHADOW_END) {
+            add(0, SHADOW, 0, false);
+            add(SHADOW, SHADOW_END - SHADOW, SHADOW, false);
+            ramEnd = SHADOW_END;
         }
+        plugUpTo(memory.bootEnd());
         if (rom != 0) {
             add(ROM_END - rom, rom, memory.ramBytes(), true);
+        }
+    }
+
+    /**
+     * Gives KVM the RAM below an address. Without its TDP MMU, as in Linux 5.15, it allocates eight
+     * bytes for each page of a slot at once, so spare RAM has no slot.
+     */
+    synchronized void plugUpTo(long address) {
+        for (RamRegion r : memory.regions()) {
+            long start = Math.max(ramEnd, r.guestPhysical());
+            long last = r.guestPhysical() + r.bytes();
+            if (start < Math.min(address, last)) {
+                long end = Math.min((Math.min(address, last) + STEP - 1) & -STEP, last);
+                add(start, end - start, r.ramOffset() + start - r.guestPhysical(), false);
+                ramEnd = end;
+            }
         }
     }
 

@@ -158,7 +158,12 @@ class InstalledServerTest extends OwnFoldersFixture {
         own.done("export", vm, out.toString());
         Path script = out.resolve("qemu.sh");
         String forward = "user,id=net0,hostfwd=tcp:127.0.0.1:" + port + "-:22";
-        Files.writeString(script, Files.readString(script).replace("user,id=net0", forward));
+        // QEMU would also take a /dev/kvm that cannot run guests.
+        Files.writeString(
+                script,
+                Files.readString(script)
+                        .replace("user,id=net0", forward)
+                        .replace("kvm:tcg", "tcg"));
         Process qemu =
                 new ProcessBuilder(script.toString(), "-display", "none")
                         .redirectErrorStream(true)
@@ -212,7 +217,6 @@ class InstalledServerTest extends OwnFoldersFixture {
                         command);
         Queztl.Result result =
                 await("the server's sshd")
-                        .atMost(Duration.ofMinutes(10))
                         .pollInterval(Duration.ofSeconds(1))
                         .until(
                                 () -> Tool.result(new ProcessBuilder(line)),

@@ -36,7 +36,7 @@ final class TestMachine implements AutoCloseable {
     private static final Vector START =
             Vector.parse("vector start\nmode long\ncpl 0\ncode F4").getFirst();
 
-    final GuestMemory memory = new GuestMemory(RAM);
+    final GuestMemory memory;
     final Bus mmio = new Bus();
     final Bus ports = new Bus();
     final VmCpus cpus;
@@ -48,11 +48,23 @@ final class TestMachine implements AutoCloseable {
     }
 
     TestMachine(Accelerator accelerator, int count, CpuModel model) {
+        this(accelerator, count, model, RAM);
+    }
+
+    /** A machine that boots with {@link #RAM}, and can plug the rest. */
+    TestMachine(Accelerator accelerator, int count, CpuModel model, long allBytes) {
+        memory = new GuestMemory(allBytes);
+        memory.bootBytes(RAM);
         cpus = accelerator.create(new VmParameters(memory, mmio, ports, timers, count, model));
         VectorMachine.tables(memory, START);
         for (long page = 1; page < 512; page++) {
             memory.write64(LARGE_PAGES + 8 * page, page << 21 | 0x87);
         }
+    }
+
+    /** Makes the virtual address {@link #DEVICE} that of 2 MiB at a guest-physical one. */
+    void mapAtDevice(long guestPhysical) {
+        memory.write64(LARGE_PAGES + 8 * (DEVICE >> 21), guestPhysical | 0x87);
     }
 
     Vcpu vcpu(int index) {

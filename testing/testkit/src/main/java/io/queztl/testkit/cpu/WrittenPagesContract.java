@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.queztl.machine.cpu.Accelerator;
+import io.queztl.machine.cpu.CpuModel;
 import io.queztl.machine.cpu.GeneralRegisters;
 import io.queztl.machine.cpu.VcpuExit;
 import io.queztl.machine.cpu.VmCpus;
@@ -65,6 +66,28 @@ public abstract class WrittenPagesContract {
     /** How often the memory of a running guest is copied; a slow host takes fewer rounds. */
     protected int copyRounds() {
         return 50;
+    }
+
+    @Test
+    void ramThatIsPluggedLater_isWritten_andReported() throws Exception {
+        long plugged = 5L << 30;
+        Accelerator accelerator = accelerator();
+        CpuModel model = accelerator.cpuModels().getLast();
+        try (TestMachine m = new TestMachine(accelerator, 1, model, 6L << 30)) {
+            m.cpus.watchWrites(true);
+            m.memory.plugUpTo(2L << 30);
+            m.memory.plugUpTo(plugged + (128 << 20));
+            m.mapAtDevice(plugged);
+            long[] registers = new long[GeneralRegisters.COUNT];
+            registers[0] = TestMachine.DEVICE;
+            m.start(0, "488900ebfe", registers); // mov [rax], rax; jmp $
+            m.run(0);
+            await().until(() -> m.memory.read64(plugged) == TestMachine.DEVICE);
+            await().until(() -> {
+                m.cpus.gatherWrites();
+                return (m.memory.secondStage().state(plugged) & SecondStage.DIRTY) != 0;
+            });
+        }
     }
 
     /** As a migration does it: the guest runs while its memory is copied, again and again. */

@@ -136,15 +136,13 @@ public final class AcpiHotplug implements BusDevice, Snapshottable<AcpiHotplugSt
             }
         }
         modules = List.copyOf(all);
+        memory.plugUpTo(end());
         machine.signal();
     }
 
     /** Returns the largest modules that can follow, one for each region of RAM. */
     private List<Module> room() {
-        long next =
-                modules.isEmpty()
-                        ? roundUp(bootEnd())
-                        : modules.getLast().address() + modules.getLast().bytes();
+        long next = roundUp(end());
         List<Module> free = new ArrayList<>();
         for (RamRegion region : memory.regions()) {
             long start = Math.max(next, region.guestPhysical());
@@ -156,12 +154,15 @@ public final class AcpiHotplug implements BusDevice, Snapshottable<AcpiHotplugSt
         return free;
     }
 
-    private long bootEnd() {
-        return memory.address(memory.bootBytes() - 1) + 1;
+    /** The address at which the plugged memory ends. */
+    private long end() {
+        return modules.isEmpty()
+                ? memory.bootEnd()
+                : modules.getLast().address() + modules.getLast().bytes();
     }
 
     private long block() {
-        return bootEnd() < LARGE_RAM ? BLOCK : LARGE_BLOCK;
+        return memory.bootEnd() < LARGE_RAM ? BLOCK : LARGE_BLOCK;
     }
 
     private long roundUp(long bytes) {
@@ -235,6 +236,7 @@ public final class AcpiHotplug implements BusDevice, Snapshottable<AcpiHotplugSt
         ejecting = state.ejecting();
         memory.bootBytes(state.bootBytes());
         modules = List.copyOf(state.modules());
+        memory.plugUpTo(end());
         changed.clear();
         changed.addAll(state.changed());
         machine.run(cpus);

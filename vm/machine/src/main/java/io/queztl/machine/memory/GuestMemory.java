@@ -7,6 +7,7 @@ import java.lang.foreign.ValueLayout;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 import java.util.List;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,6 +52,7 @@ public final class GuestMemory implements AutoCloseable {
     private final long lowBytes;
 
     private volatile long bootBytes;
+    private volatile LongConsumer plugWatcher = _ -> {};
     private volatile @Nullable Pins pins;
     private volatile CodeWatcher codeWatcher = page -> {};
     private volatile MappingWatcher mappingWatcher = (start, length) -> {};
@@ -130,6 +132,24 @@ public final class GuestMemory implements AutoCloseable {
     /** Sets {@link #bootBytes}; before a kernel is loaded. */
     public void bootBytes(long bytes) {
         bootBytes = Math.min(bytes, ramBytes);
+    }
+
+    /** The guest-physical address at which {@link #bootBytes} end. */
+    public long bootEnd() {
+        return address(bootBytes - 1) + 1;
+    }
+
+    /**
+     * Announces that the guest may use the RAM below an address. An accelerator need not provide
+     * RAM beyond {@link #bootEnd} before that.
+     */
+    public void plugUpTo(long guestPhysical) {
+        plugWatcher.accept(guestPhysical);
+    }
+
+    /** Sets what is notified of {@link #plugUpTo}. */
+    public void plugWatcher(LongConsumer watcher) {
+        plugWatcher = watcher;
     }
 
     /** The ROM, which the guest cannot write; empty if there is none. */

@@ -70,17 +70,29 @@ final class Aml {
      * OperationRegion (region, SystemMemory, address, bytes), Field (region, ByteAcc) { units }.
      */
     static byte[] memoryFields(String region, long address, int bytes, byte[]... units) {
-        byte[] systemMemory = {0};
-        byte[] byteAccess = {1};
+        final int systemMemory = 0;
+        final int byteAccess = 1;
+        return fields(region, systemMemory, address, bytes, byteAccess, join(units));
+    }
+
+    /** OperationRegion (region, SystemIO, port, 4), Field (region, DWordAcc) { name, 32 }. */
+    static byte[] portField(String region, int port, String name) {
+        final int systemIo = 1;
+        final int doubleWordAccess = 3;
+        return fields(region, systemIo, port, 4, doubleWordAccess, unit(name, 32));
+    }
+
+    private static byte[] fields(
+            String region, int space, long address, int bytes, int access, byte[] units) {
         return join(
                 new byte[] {EXTENDED_PREFIX, (byte) REGION_OP},
                 name(region),
-                systemMemory,
+                new byte[] {(byte) space},
                 integer(address),
                 integer(bytes),
                 block(
                         new byte[] {EXTENDED_PREFIX, (byte) FIELD_OP},
-                        join(name(region), byteAccess, join(units))));
+                        join(name(region), new byte[] {(byte) access}, units)));
     }
 
     /** A named unit of a field. */

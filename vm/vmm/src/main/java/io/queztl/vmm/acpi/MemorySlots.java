@@ -5,13 +5,15 @@ import static io.queztl.vmm.acpi.Aml.integer;
 
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.machine.memory.RamRegion;
+import io.queztl.vmm.boot.SpareMemory;
+import io.queztl.vmm.layout.Layout;
 import java.util.ArrayList;
 import java.util.List;
 
 /**
  * Memory devices (ACPI specification 6.5, 9.11) for the RAM that a guest does not boot with. The
- * guest plugs one itself, by evaluating its {@code _SUN}, which Linux offers as a file. So the host
- * needs no device and no state for them.
+ * guest plugs one itself, by evaluating its {@code _SUN}, which Linux offers as a file. That method
+ * tells {@link SpareMemory} where the slot ends; the host has no other state for them.
  */
 final class MemorySlots {
     /** Linux plugs memory in aligned blocks of this size. */
@@ -56,11 +58,17 @@ final class MemorySlots {
                                                     slot.guestPhysical(), slot.bytes()))),
                             Aml.method(
                                     "_SUN",
+                                    Aml.store(
+                                            integer((slot.guestPhysical() + slot.bytes()) >> 20),
+                                            "MEND"),
                                     Aml.store(integer(PRESENT), "_STA"),
                                     Aml.notification(name, DEVICE_CHECK),
                                     Aml.returning(integer(slot.bytes() >> 20)))));
             before += slot.bytes();
         }
-        return Aml.scope("\\_SB", devices.toArray(byte[][]::new));
+        return Aml.scope(
+                "\\_SB",
+                Aml.portField("MPRT", Layout.SPARE_MEMORY_PORT + SpareMemory.ROOM, "MEND"),
+                Aml.join(devices.toArray(byte[][]::new)));
     }
 }

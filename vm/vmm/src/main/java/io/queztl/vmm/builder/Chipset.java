@@ -57,8 +57,9 @@ final class Chipset {
         } else if (board.memory.bootBytes() < all
                 || !board.config.devices(BalloonConfig.class).isEmpty()) {
             // A container whose limit is near the host's size has no spare memory, but a balloon.
-            board.ports.add(
-                    Layout.SPARE_MEMORY_PORT, SpareMemory.PORTS, new SpareMemory(board.memory));
+            SpareMemory spare = new SpareMemory(board.memory);
+            board.ports.add(Layout.SPARE_MEMORY_PORT, SpareMemory.PORTS, spare);
+            board.atStart.add(spare::announcePlugged);
         }
         return power;
     }

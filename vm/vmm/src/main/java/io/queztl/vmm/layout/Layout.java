@@ -97,7 +97,7 @@ public final class Layout {
     /** SMBIOS's entry point and structures, one page. The ACPI tables end below it. */
     public static final long SMBIOS = 0xf_e000;
 
-    /** The state of {@code SpareMemory}: 24 bytes at the end of SMBIOS's page. */
+    /** The state of {@code SpareMemory}: 32 bytes at the end of SMBIOS's page. */
     public static final long SPARE_MEMORY = 0xf_efe0;
 
     /** End of the area that is reserved for the ACPI tables and SMBIOS. */
