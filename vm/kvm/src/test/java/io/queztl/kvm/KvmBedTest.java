@@ -12,6 +12,8 @@ import io.queztl.testkit.cpu.AcceleratorContract;
 import java.nio.file.Path;
 import org.apiguardian.api.API;
 import org.assertj.core.api.Assertions;
+import org.awaitility.Awaitility;
+import org.hamcrest.Matcher;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.engine.JupiterTestEngine;
@@ -39,6 +41,8 @@ class KvmBedTest {
                         AcceleratorContract.class,
                         API.class,
                         Assertions.class,
+                        Awaitility.class,
+                        Matcher.class,
                         Test.class,
                         JupiterTestEngine.class,
                         ParameterizedTest.class,

@@ -48,6 +48,7 @@ public final class VmImport implements AutoCloseable {
     private static final String DISKS = "attached";
     private static final int CLUSTER = 64 << 10;
     private static final String EFI_PARTITION = "c12a7328-f81f-11d2-ba4b-00a0c93ec93b|ef";
+    private static final String BIOS_PARTITION = "21686148-6449-6e6f-744e-656564454649";
 
     /** The header of the firmware volume, which has the size and layout of the variables. */
     private static final int VARIABLES_HEADER = 0x48;
@@ -195,7 +196,7 @@ public final class VmImport implements AutoCloseable {
                         ? firmware.equals("ovmf")
                         : vm.uefi != null
                                 ? vm.uefi
-                                : hasEfiPartition(folder.resolve(disks.getFirst().location()));
+                                : needsUefi(folder.resolve(disks.getFirst().location()));
         if (uefi && !keepsVariables(folder, progress)) {
             vm.lose(
                     "the UEFI boot entries; if the UEFI shell appears, start the system's loader there, and reinstall the loader");
@@ -264,11 +265,31 @@ public final class VmImport implements AutoCloseable {
         }
     }
 
+    /**
+     * A disk that GRUB also boots by BIOS does not depend on UEFI's boot entries, which are lost.
+     */
+    private static boolean needsUefi(Path qcow2) throws IOException {
+        return hasEfiPartition(qcow2)
+                && !(hasPartition(qcow2, BIOS_PARTITION) && hasBootCode(qcow2));
+    }
+
+    private static boolean hasBootCode(Path qcow2) throws IOException {
+        try (DiskImage disk = Images.open(qcow2, ImageFormat.QCOW2, ImageOptions.READ_ONLY)) {
+            byte[] first = new byte[Long.BYTES];
+            disk.read(0, MemorySegment.ofArray(first));
+            return !Arrays.equals(first, new byte[first.length]);
+        }
+    }
+
     /** Whether a disk has an EFI system partition. */
     static boolean hasEfiPartition(Path qcow2) throws IOException {
+        return hasPartition(qcow2, EFI_PARTITION);
+    }
+
+    private static boolean hasPartition(Path qcow2, String types) throws IOException {
         try (DiskImage disk = Images.open(qcow2, ImageFormat.QCOW2, ImageOptions.READ_ONLY)) {
             return PartitionTable.read(DiskSlice.of(disk)).partitions().stream()
-                    .anyMatch(each -> each.type().matches(EFI_PARTITION));
+                    .anyMatch(each -> each.type().matches(types));
         } catch (DiskFormatException e) {
             return false;
         }
