@@ -34,7 +34,7 @@ mount /dev/system/root /mnt
 tar -C /mnt -xpf /system.tar
 mkdir /mnt/boot/efi
 mount /dev/vda2 /mnt/boot/efi
-printf '/dev/system/root / ext4 defaults 0 1\nUUID=%s /boot/efi vfat defaults 0 2\n' \
+printf '/dev/system/root / ext4 defaults 0 1\nUUID=%s /boot/efi vfat x-systemd.device-timeout=0 0 2\n' \
     "$(blkid -o value -s UUID /dev/vda2)" >/mnt/etc/fstab
 card=$(basename /sys/class/net/en*)
 printf '[Match]\nName=%s\n[Network]\nDHCP=ipv4\n' "$card" >/mnt/etc/systemd/network/card.network

@@ -165,7 +165,7 @@ class InstalledServerTest extends OwnFoldersFixture {
                         .replace("user,id=net0", forward)
                         .replace("kvm:tcg", "tcg"));
         Process qemu =
-                new ProcessBuilder(script.toString(), "-display", "none")
+                new ProcessBuilder(script.toString(), "-nographic")
                         .redirectErrorStream(true)
                         .redirectOutput(out.resolve("log").toFile())
                         .start();
@@ -210,7 +210,7 @@ class InstalledServerTest extends OwnFoldersFixture {
                         "-p" + port,
                         "-oBatchMode=yes",
                         "-oIdentitiesOnly=yes",
-                        "-oConnectTimeout=10",
+                        "-oConnectTimeout=30",
                         "-oStrictHostKeyChecking=accept-new",
                         "-oUserKnownHostsFile=" + folder.resolve("hosts"),
                         "root@127.0.0.1",
