@@ -81,12 +81,14 @@ class InstalledServerTest extends OwnFoldersFixture {
         assertSize(2, 2304);
         resizeWithoutAgent();
 
+        // Only the agent's freeze brings this write to the disk in time.
         ssh("echo Queztl >visited");
         String backups = folder.resolve("backups").toString();
         own.done("backup", "create", "server", "--to", backups);
         own.done("rm", "-f", "server");
         own.done("backup", "restore", "server", "--from", backups, "--start");
         assertThat(ssh(IDENTITY)).as("restored from a backup").isEqualTo(identity);
+        assertThat(ssh("cat visited")).isEqualTo("Queztl");
 
         Path exported = inQemu("server", "echo QEMU >>visited; " + IDENTITY, identity);
         if (firmware.equals("seabios")) {
@@ -135,6 +137,7 @@ class InstalledServerTest extends OwnFoldersFixture {
         assertSize(3, 2560);
         own.done("update", "server", "--cpus=1", "--memory=2G");
         assertSize(1, 2048);
+        ssh("systemctl unmask --runtime qemu-guest-agent && systemctl start qemu-guest-agent");
     }
 
     /** The kernel and the firmware keep some of the memory. */
