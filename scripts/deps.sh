@@ -101,6 +101,8 @@ long containerd containerd
 long /usr/lib/cni/bridge containernetworking-plugins
 long numactl numactl
 long kexec kexec-tools
+long gdb gdb
+long modprobe kmod
 long newuidmap uidmap
 long mkfs.exfat exfatprogs
 long clpeak clpeak

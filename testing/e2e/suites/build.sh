@@ -24,7 +24,7 @@ if [ -n "$call" ]; then
     exit 0
 fi
 # Its script has done it all.
-case $suite in debian-rootfs | debian-i386 | cloud-image | installer | server-installer) exit 0 ;; esac
+case $suite in debian-rootfs | debian-i386 | cloud-image | installer | server-installer | kernel-tree) exit 0 ;; esac
 need gcc make
 mkdir -p "$cache"
 

@@ -192,6 +192,55 @@ class KvmByDefaultTest {
         assertThat(parts.get("ovmf.fd")).contains(GrubDisk.MARKER + "uefi", "softwareCpu");
     }
 
+    /**
+     * The guest takes new parts as a rule of udev would, and puts its files into the highest RAM.
+     */
+    @Test
+    @LongTest
+    void wholeSystem_isResized_andRebootsWithThatSize() throws Exception {
+        GrubDisk.require();
+        String init =
+                """
+                #!/busybox sh
+                /busybox mkdir /bin /tmp
+                /busybox --install -s /bin
+                mount -t sysfs sys /sys
+                mount -t tmpfs tmp /tmp
+                for module in /modules/*; do insmod $module; done
+                cd /sys/devices/system
+                echo "booted with $(cat cpu/online), $(ls -d memory/memory* | wc -l) blocks"
+                until [ -e cpu/cpu2 ]; do sleep 1; done
+                for block in 9 8 7 6 5 4 3 2; do echo online_movable >memory/memory$block/state; done
+                dd if=/dev/urandom bs=1M count=2 | tee /tmp/file | md5sum >/sum
+                md5sum </tmp/file | cmp - /sum && echo "written"
+                for cpu in 1 2; do echo 1 >cpu/cpu$cpu/online; done
+                echo "grown to $(cat cpu/online)"
+                while [ -e cpu/cpu2 ]; do sleep 1; done
+                sleep 5
+                reboot -f
+                """;
+        Map<String, String> parts =
+                KvmHost.onQueztl(job, AMD)
+                        .with(GrubDisk.create(folder, init), "grub.raw")
+                        .with(Path.of("/usr/share/seabios/bios-256k.bin"), "bios.bin")
+                        .run(
+                                """
+                                boots() { until [ "$(queztl logs vm | grep -c booted)" = $1 ]; do sleep 5; done; }
+                                part resized
+                                queztl run -d --accel kvm --name vm -m 256M --firmware ./bios.bin --disk grub.raw,format=raw
+                                boots 1
+                                queztl update vm --cpus 3 --memory 1280M && queztl update vm --cpus 2 && boots 2
+                                part guest; queztl logs vm; queztl stop --force vm
+                                """);
+        assertThat(parts.get("resized")).containsSubsequence("cpus  3 of 4", "cpus  2 of 4");
+        assertThat(parts.get("guest"))
+                .containsSubsequence(
+                        "booted with 0, 2 blocks",
+                        "written",
+                        "grown to 0-2",
+                        "booted with 0-1, 10 blocks");
+    }
+
     @Test
     @LongTest
     void ovmf_bootsLinuxOnIntelsVmx() throws Exception {

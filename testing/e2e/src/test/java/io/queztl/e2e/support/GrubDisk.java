@@ -3,6 +3,7 @@ package io.queztl.e2e.support;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.guests.stock.StockGuest;
+import io.queztl.guests.stock.StockModules;
 import io.queztl.images.archive.CpioWriter;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
@@ -89,10 +90,17 @@ public final class GrubDisk {
 
     /** Makes the raw image. */
     public static Path create(Path folder) throws IOException, InterruptedException {
+        return create(folder, INIT);
+    }
+
+    /**
+     * Makes the raw image with another init, which finds the balloon's modules in {@code /modules}.
+     */
+    public static Path create(Path folder, String init) throws IOException, InterruptedException {
         StockGuest stock = StockGuest.obtain(CacheFolder.of(new Home(System.getenv())), line -> {});
         Path disk = folder.resolve("grub.raw");
         Path initrd = folder.resolve("initrd");
-        writeInitrd(initrd, stock.busybox());
+        writeInitrd(initrd, stock, init);
         write(disk, CONFIGURATION);
         copy(disk + PARTITION_START, stock.kernel(), "::/vmlinuz");
         copy(disk + PARTITION_START, initrd, "::/initrd");
@@ -107,7 +115,7 @@ public final class GrubDisk {
         Files.createDirectories(tree.resolve("boot/grub"));
         Files.writeString(tree.resolve("boot/grub/grub.cfg"), CONFIGURATION);
         Files.copy(stock.kernel(), tree.resolve("vmlinuz"));
-        writeInitrd(tree.resolve("initrd"), stock.busybox());
+        writeInitrd(tree.resolve("initrd"), stock, INIT);
         Path disc = folder.resolve("grub.iso");
         Tool.run("grub-mkrescue", "--locales=", "--fonts=", "-o", disc.toString(), tree.toString());
         return disc;
@@ -194,14 +202,20 @@ public final class GrubDisk {
         }
     }
 
-    private static void writeInitrd(Path target, Path busybox) throws IOException {
+    private static void writeInitrd(Path target, StockGuest stock, String init) throws IOException {
         try (OutputStream out = Files.newOutputStream(target);
                 CpioWriter cpio = new CpioWriter(out)) {
             cpio.directory("dev", 0755);
             cpio.directory("sys", 0755);
             cpio.characterDevice("dev/console", 0600, 5, 1);
-            cpio.file("busybox", 0755, Files.readAllBytes(busybox));
-            cpio.file("init", 0755, INIT.getBytes(StandardCharsets.US_ASCII));
+            cpio.file("busybox", 0755, Files.readAllBytes(stock.busybox()));
+            cpio.directory("modules", 0755);
+            List<List<String>> drivers = List.of(StockModules.BUS, StockModules.BALLOON);
+            int number = 0;
+            for (Path module : StockModules.files(stock.modules(), drivers)) {
+                cpio.file("modules/" + number++, 0644, Files.readAllBytes(module));
+            }
+            cpio.file("init", 0755, init.getBytes(StandardCharsets.US_ASCII));
             cpio.finish();
         }
     }
