@@ -183,6 +183,20 @@ class VmImportTest {
     }
 
     @Test
+    void diskWithAnEfiPartition_getsUefi_unlessGrubBootsItByBios() throws Exception {
+        Prerequisites.require(Files.exists(Path.of("/usr/sbin/sfdisk")), "sfdisk");
+        sh(
+                """
+                truncate -s 8M both.raw
+                printf 'label: gpt\\n,1M,21686148-6449-6E6F-744E-656564454649\\n,1M,uefi\\n' |
+                    /usr/sbin/sfdisk -q both.raw
+                """);
+        assertThat(summary(imported("both.raw"))).contains(" ovmf ");
+        sh("printf 'boot code' | dd of=both.raw conv=notrunc");
+        assertThat(summary(imported("both.raw"))).contains(" seabios ");
+    }
+
+    @Test
     void libvirtAndProxmox_findTheirDisksByName() throws Exception {
         Files.writeString(folder.resolve("db.xml"), DOMAIN);
         VmSpec db = imported("db.xml");
