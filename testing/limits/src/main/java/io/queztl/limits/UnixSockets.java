@@ -15,8 +15,13 @@ public final class UnixSockets {
 
     /** Whether a socket listens at this path. It does not connect: some servers take one client. */
     public static boolean listens(Path socket) throws IOException {
-        try (Stream<String> rows =
-                Files.lines(Path.of("/proc/net/unix"), StandardCharsets.ISO_8859_1)) {
+        return listens(ProcessHandle.current(), socket);
+    }
+
+    /** Like {@link #listens(Path)}, for a socket in the network namespace of a process. */
+    public static boolean listens(ProcessHandle process, Path socket) throws IOException {
+        Path table = Path.of("/proc/" + process.pid() + "/net/unix");
+        try (Stream<String> rows = Files.lines(table, StandardCharsets.ISO_8859_1)) {
             return rows.anyMatch(row -> row.contains(LISTENING) && row.endsWith(" " + socket));
         }
     }

@@ -99,7 +99,8 @@ public final class TestPodman implements AutoCloseable {
                             .redirectErrorStream(true)
                             .redirectOutput(folder.resolve("service.log").toFile())
                             .start();
-            await("Podman's socket", () -> UnixSockets.listens(socket));
+            ProcessHandle server = service.toHandle();
+            await("Podman's socket", () -> UnixSockets.listens(server, socket));
         }
         return socket;
     }
