@@ -212,6 +212,14 @@ final class RunnerTemplate {
             if (spent.compareTo(LEAST_ROUND) > 0) {
                 warmedUp = warmedUp.plus(spent);
             }
+            if (example != null) {
+                Log.debugf(
+                        RunnerTemplate.class,
+                        "round %d has taken %d ms; the warm-up is %s",
+                        rounds,
+                        spent.toMillis(),
+                        warmedUp.compareTo(WARM_UP) < 0 ? "unfinished" : "complete");
+            }
             discardMachines();
         }
     }

@@ -35,11 +35,13 @@ class StandbyRunnerTest extends DockerFixture {
 
         run("--rm", ":");
         ProcessHandle standby = awaitStandby(List.of());
-        String round = awaitWarmUp(standby, "");
-        awaitWarmUp(standby, round); // A round that fails is the last.
+        await("a round of the warm-up that succeeds")
+                .until(() -> daemon.log().contains("round 1 has taken"));
         assertThat(daemon.log()).contains("a start has been rehearsed");
 
-        // This start interrupts the second round.
+        // This start interrupts the second round, unless the host is so slow that one is enough.
+        await("the second round")
+                .until(() -> isInRound(standby) || daemon.log().contains("warm-up is complete"));
         run("-d --name=next", "echo out; echo err >&2; sleep 999");
         ProcessHandle next = runner("next");
         assertThat(next).isNotEqualTo(standby);
@@ -123,13 +125,10 @@ class StandbyRunnerTest extends DockerFixture {
         return ProcessHandle.of(Long.parseLong(pid)).orElseThrow();
     }
 
-    /** Waits until the guest of another round has files in its volume, and returns that folder. */
-    private static String awaitWarmUp(ProcessHandle standby, String earlier) throws Exception {
-        String list = "readlink /proc/$0/fd/* | sed -n 's|/data/from.*||p' | head -n 1";
-        return await("a round of the warm-up")
-                .until(
-                        () -> Tool.run("sh", "-c", list, Long.toString(standby.pid())),
-                        found -> !found.isEmpty() && !found.equals(earlier));
+    /** Whether the guest of a round of the warm-up has files in its volume. */
+    private static boolean isInRound(ProcessHandle standby) throws Exception {
+        String list = "ls -l /proc/$0/fd || true";
+        return Tool.run("sh", "-c", list, Long.toString(standby.pid())).contains("/data/from");
     }
 
     private static boolean isStandby(ProcessHandle process) {
