@@ -3,6 +3,7 @@ package io.queztl.e2e.docker;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 import static org.assertj.core.api.Assertions.withinPercentage;
+import static org.awaitility.Awaitility.await;
 
 import io.queztl.linux.UsableMemory;
 import io.queztl.testkit.LongTest;
@@ -64,8 +65,9 @@ class ContainerSizeTest extends DockerFixture {
         assertThat(memoryInBox("MemAvailable")).isBetween(total - 256, total);
         assertThat(statusInBox(1200)).isZero();
         // It is higher while a slot is being plugged.
-        inBox("until [ $(%s) -le %d ]; do sleep .1; done".formatted(FREE_TOTAL, total + 2));
-        assertThat(memoryInBox("MemTotal")).isGreaterThan(total - 2);
+        await("the former total")
+                .untilAsserted(
+                        () -> assertThat(memoryInBox("MemTotal")).isCloseTo(total, within(1L)));
         done("update", "-m", "64m", "box");
         inBox("until grep 67108864 /sys/fs/cgroup/memory.max; do sleep .1; done");
         assertThat(memoryInBox("MemFree")).isLessThan(memoryInBox("MemTotal")).isLessThan(total);
