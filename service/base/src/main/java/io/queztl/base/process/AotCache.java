@@ -69,7 +69,7 @@ public final class AotCache {
             shift
             find "${0%/*}" -maxdepth 1 -type f -name '*.aot*' -mtime +30 -exec rm -f {} +
             folder=$(mktemp -d) || exit
-            XDG_RUNTIME_DIR=$folder nice -n 19 "$java" -XX:AOTMode=record \\
+            XDG_RUNTIME_DIR=$folder nice -n 19 "$java" -XX:TieredStopAtLevel=1 -XX:AOTMode=record \\
                 "-XX:AOTConfiguration=$folder/conf" "-Dqueztl.training=$folder/ran" "$@"
             [ -e "$folder/ran" ] && nice -n 19 "$java" -XX:AOTMode=create \\
                 "-XX:AOTConfiguration=$folder/conf" "-XX:AOTCache=$0.$$" "$@" &&
