@@ -24,6 +24,7 @@ import io.queztl.store.checkpoint.CheckpointStatus;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
+import io.queztl.testkit.LongTest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -160,6 +161,7 @@ class CheckpointTest extends ClusterFixture {
     }
 
     @Test
+    @LongTest
     void everyChangeOfAVm_isHeldByBothOtherNodes_untilItIsRemoved() throws Exception {
         runWithDisk();
         Map<String, Path> data = Map.of("attached/disk0.raw", files.resolve("data.raw"));

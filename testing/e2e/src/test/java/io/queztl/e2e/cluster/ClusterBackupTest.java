@@ -16,6 +16,7 @@ import io.queztl.api.resource.NetworkRequest;
 import io.queztl.base.Secret;
 import io.queztl.e2e.support.Tool;
 import io.queztl.limits.Ports;
+import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -140,6 +141,7 @@ class ClusterBackupTest extends ClusterFixture {
     }
 
     @Test
+    @LongTest
     void configuration_isRestored() throws Exception {
         Node node = api(1);
         node.cluster().configure("rebalance-moves", "7");

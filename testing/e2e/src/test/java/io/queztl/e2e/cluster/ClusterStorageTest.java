@@ -100,6 +100,7 @@ class ClusterStorageTest extends ClusterFixture {
     }
 
     @Test
+    @LongTest
     void disks_stayInCeph_andNothingLeaks(@TempDir Path backups) throws Exception {
         OwnFolders first = cluster.node(2);
         OwnFolders second = cluster.node(3);

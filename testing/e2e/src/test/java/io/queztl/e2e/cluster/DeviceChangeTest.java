@@ -16,6 +16,7 @@ import io.queztl.api.spec.Digest;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.DataFolder;
 import io.queztl.limits.Ports;
+import io.queztl.testkit.LongTest;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -130,6 +131,7 @@ class DeviceChangeTest extends ClusterFixture {
     }
 
     @Test
+    @LongTest
     void diskAttachedUnderLoad_isWrittenMigratedAndDetached_withoutADifference() throws Exception {
         int port = Ports.reserve();
         run();
@@ -184,6 +186,7 @@ class DeviceChangeTest extends ClusterFixture {
     }
 
     @Test
+    @LongTest
     void changedVm_forksRestartsAndIsBackedUp() throws Exception {
         int port = Ports.reserve();
         node(1).done("volume", "create", "--disk", "--size", "32M", "changed");

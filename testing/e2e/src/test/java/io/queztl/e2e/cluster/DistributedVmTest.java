@@ -49,6 +49,18 @@ class DistributedVmTest extends ClusterFixture {
     }
 
     @Test
+    void twoNodes_runOneLinux_untilOneIsKilled() throws Exception {
+        node(1).done("run", "-d", "--name", "big", "--nodes", "2", "-c", "2", "-m", "256M");
+        await("the boot").until(() -> node(1).run("exec", "big", "true").status() == 0);
+        String pipe = "; taskset -c 1 seq 50000 | taskset -c 0 md5sum; ";
+        assertThat(sh("big", ON_EVERY_CPU + pipe + TROUBLE))
+                .isEqualTo("0\n1\nc1d4ba52c72ac7bcc71ff2d6c083e684  -\n");
+        killNode("big");
+        assertThat(node(1).done("ps", "-a")).contains("status 4");
+    }
+
+    @Test
+    @LongTest
     void twoNodesOfTwoVcpus_runOneLinux_untilOneIsKilled() throws Exception {
         node(1).done("run", "-d", "--name", "big", "--nodes", "2", "-c", "4", "-m", "256M");
         await("the boot").until(() -> node(1).run("exec", "big", "true").status() == 0);

@@ -35,6 +35,7 @@ class ComposeProjectsTest extends ComposeFixture {
     }
 
     @Test
+    @LongTest
     void heredocs_becomeASite_whichASecondUpLeavesRunning() throws Exception {
         up("heredocs");
         awaitPage("web", 80, "<h1>Prime numbers</h1>\n2 3 5 7 11");

@@ -313,6 +313,7 @@ class OciImageTest extends OwnFoldersFixture {
 
     /** The command cannot tell, but for the numbers of processes and the memory that is left. */
     @Test
+    @LongTest
     void vmOfAPool_isWhatARunWouldMake() throws Exception {
         String name = shared();
         String look =

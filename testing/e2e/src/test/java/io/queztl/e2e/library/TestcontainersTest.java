@@ -12,12 +12,15 @@ import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
 import io.queztl.store.snapshot.ReadyStore;
 import io.queztl.testcontainers.QueztlStrategy;
+import io.queztl.testkit.LongTest;
 import java.io.InputStream;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.testcontainers.containers.GenericContainer;
 import org.testcontainers.containers.wait.strategy.Wait;
@@ -52,30 +55,46 @@ class TestcontainersTest extends OwnFoldersFixture {
         }
     }
 
+    private HttpServer registry;
+    private String image;
+
+    @BeforeEach
+    void serveImage() throws Exception {
+        registry = ExampleImages.serve(Path.of("/bin/busybox"));
+        image = "127.0.0.1:%d/example:1".formatted(registry.getAddress().getPort());
+    }
+
+    @AfterEach
+    void removeImage() throws Exception {
+        registry.stop(0);
+        own.run("rmi", "-f", image);
+    }
+
+    private ProcessBuilder usersTests() {
+        ProcessBuilder tests =
+                new OwnFolders(folder, Queztl.java(WebServer.class, image)).builder();
+        tests.environment().remove("DOCKER_HOST");
+        return tests;
+    }
+
     @Test
     void container_isStartedReachedAndRemoved() throws Exception {
-        HttpServer registry = ExampleImages.serve(Path.of("/bin/busybox"));
-        String image = "127.0.0.1:%d/example:1".formatted(registry.getAddress().getPort());
-        try {
-            ProcessBuilder tests =
-                    new OwnFolders(folder, Queztl.java(WebServer.class, image)).builder();
-            tests.environment().remove("DOCKER_HOST");
-            assertThat(Tool.run(tests)).contains("page: copied\n", "exec: Linux\n");
-            assertThat(own.done("images")).contains(image.replaceFirst(":1$", ""));
-            assertThat(own.done("ps", "-aq")).isEmpty();
-            assertThat(folder.resolve("queztl/ready")).doesNotExist();
+        assertThat(Tool.run(usersTests())).contains("page: copied\n", "exec: Linux\n");
+        assertThat(own.done("images")).contains(image.replaceFirst(":1$", ""));
+        assertThat(own.done("ps", "-aq")).isEmpty();
+        assertThat(folder.resolve("queztl/ready")).doesNotExist();
+    }
 
-            // Each run has other labels, ports and file times, and the second gets the first's
-            // snapshot.
-            tests.environment().put("QUEZTL_READY", "true");
-            assertThat(Tool.run(tests)).contains("page: copied\n", "Used=false");
-            ReadyStore snapshots = new ReadyStore(new Home(Map.copyOf(tests.environment())));
-            await("the twin's snapshot").until(() -> !snapshots.list().isEmpty());
-            assertThat(Tool.run(tests)).contains("page: copied\n", "Used=true");
-            assertThat(own.done("prune", "-f", "ready")).hasLineCount(1);
-        } finally {
-            registry.stop(0);
-            own.run("rmi", "-f", image);
-        }
+    /** Each run has other labels, ports and file times. */
+    @Test
+    @LongTest
+    void secondRun_getsTheReadySnapshotOfTheFirst() throws Exception {
+        ProcessBuilder tests = usersTests();
+        tests.environment().put("QUEZTL_READY", "true");
+        assertThat(Tool.run(tests)).contains("page: copied\n", "Used=false");
+        ReadyStore snapshots = new ReadyStore(new Home(Map.copyOf(tests.environment())));
+        await("the twin's snapshot").until(() -> !snapshots.list().isEmpty());
+        assertThat(Tool.run(tests)).contains("page: copied\n", "Used=true");
+        assertThat(own.done("prune", "-f", "ready")).hasLineCount(1);
     }
 }
