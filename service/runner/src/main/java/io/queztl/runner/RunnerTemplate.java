@@ -212,14 +212,13 @@ final class RunnerTemplate {
             if (spent.compareTo(LEAST_ROUND) > 0) {
                 warmedUp = warmedUp.plus(spent);
             }
-            if (example != null) {
-                Log.debugf(
-                        RunnerTemplate.class,
-                        "round %d has taken %d ms; the warm-up is %s",
-                        rounds,
-                        spent.toMillis(),
-                        warmedUp.compareTo(WARM_UP) < 0 ? "unfinished" : "complete");
-            }
+            String state = warmedUp.compareTo(WARM_UP) < 0 ? "unfinished" : "complete";
+            Log.debugf(
+                    RunnerTemplate.class,
+                    "round %d has taken %d ms; the warm-up is %s",
+                    rounds,
+                    spent.toMillis(),
+                    example == null ? "given up" : state);
             discardMachines();
         }
     }

@@ -35,13 +35,21 @@ class StandbyRunnerTest extends DockerFixture {
 
         run("--rm", ":");
         ProcessHandle standby = awaitStandby(List.of());
-        await("a round of the warm-up that succeeds")
-                .until(() -> daemon.log().contains("round 1 has taken"));
+        String first =
+                await("a round of the warm-up")
+                        .until(() -> round(standby), each -> !each.isEmpty());
+        // A round that fails is the last. On a slow host, one round completes the warm-up.
+        await("the second round")
+                .untilAsserted(() -> {
+                    String round = round(standby);
+                    if (round.isEmpty() || round.equals(first)) {
+                        assertThat(daemon.log().lines().filter(line -> line.contains("warm-up")))
+                                .anyMatch(line -> line.endsWith("is complete"));
+                    }
+                });
         assertThat(daemon.log()).contains("a start has been rehearsed");
 
-        // This start interrupts the second round, unless the host is so slow that one is enough.
-        await("the second round")
-                .until(() -> isInRound(standby) || daemon.log().contains("warm-up is complete"));
+        // This start interrupts the second round.
         run("-d --name=next", "echo out; echo err >&2; sleep 999");
         ProcessHandle next = runner("next");
         assertThat(next).isNotEqualTo(standby);
@@ -125,10 +133,10 @@ class StandbyRunnerTest extends DockerFixture {
         return ProcessHandle.of(Long.parseLong(pid)).orElseThrow();
     }
 
-    /** Whether the guest of a round of the warm-up has files in its volume. */
-    private static boolean isInRound(ProcessHandle standby) throws Exception {
-        String list = "ls -l /proc/$0/fd || true";
-        return Tool.run("sh", "-c", list, Long.toString(standby.pid())).contains("/data/from");
+    /** Returns the folder of the round whose guest has files in its volume; empty without one. */
+    private static String round(ProcessHandle standby) throws Exception {
+        String list = "readlink /proc/$0/fd/* | sed -n 's|/data/from.*||p' | head -n 1";
+        return Tool.run("sh", "-c", list, Long.toString(standby.pid()));
     }
 
     private static boolean isStandby(ProcessHandle process) {
