@@ -19,6 +19,7 @@ import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
 import io.queztl.images.partition.DiskFormatException;
 import io.queztl.images.partition.DiskSlice;
+import io.queztl.images.partition.Partition;
 import io.queztl.images.partition.PartitionTable;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.Reasons;
@@ -199,7 +200,9 @@ public final class VmImport implements AutoCloseable {
                                 : needsUefi(folder.resolve(disks.getFirst().location()));
         if (uefi && !keepsVariables(folder, progress)) {
             vm.lose(
-                    "the UEFI boot entries; if the UEFI shell appears, start the system's loader there, and reinstall the loader");
+                    findsLoader(folder, progress)
+                            ? "the UEFI boot entries; the firmware starts the loader that the first disk has"
+                            : "the UEFI boot entries; if the UEFI shell appears, start the system's loader there, and reinstall the loader");
         }
         CloudInit none = new CloudInit(new FirstBoot(List.of(), null), null, List.of(), null);
         VmSpecBuilder spec =
@@ -302,10 +305,7 @@ public final class VmImport implements AutoCloseable {
                 && files.has(flash.file()))) {
             return false;
         }
-        byte[] template =
-                Files.readAllBytes(
-                        Objects.requireNonNull(
-                                StockFirmware.ovmf(CacheFolder.of(home), progress).variables()));
+        byte[] template = emptyVariables(progress);
         byte[] content = new byte[template.length];
         Path scratch = folder.resolve(".source");
         try (DiskImage image =
@@ -321,6 +321,33 @@ public final class VmImport implements AutoCloseable {
         }
         return Arrays.equals(content, 0, VARIABLES_HEADER, template, 0, VARIABLES_HEADER)
                 && DurableFiles.create(folder.resolve(StoredIdentity.VARIABLES), content);
+    }
+
+    /** Whether the firmware will start the first disk's loader, by a new boot entry if need be. */
+    private boolean findsLoader(Path folder, Consumer<String> progress) throws IOException {
+        String loader = null;
+        Path first = folder.resolve(disks.getFirst().location());
+        try (DiskImage disk = Images.open(first, ImageFormat.QCOW2, ImageOptions.READ_ONLY)) {
+            DiskSlice all = DiskSlice.of(disk);
+            for (Partition each : PartitionTable.read(all).partitions()) {
+                if (loader == null && each.type().matches(EFI_PARTITION)) {
+                    loader = BootEntry.findLoader(all.slice(each.start(), each.bytes()));
+                }
+            }
+        } catch (DiskFormatException e) {
+            return false;
+        }
+        if (loader == null || loader.equals(BootEntry.DEFAULT_LOADER)) {
+            return loader != null;
+        }
+        byte[] variables = emptyVariables(progress);
+        BootEntry.add(loader, variables);
+        return DurableFiles.create(folder.resolve(StoredIdentity.VARIABLES), variables);
+    }
+
+    private byte[] emptyVariables(Consumer<String> progress) throws IOException {
+        StockFirmware ovmf = StockFirmware.ovmf(CacheFolder.of(home), progress);
+        return Files.readAllBytes(Objects.requireNonNull(ovmf.variables()));
     }
 
     @Override
