@@ -67,12 +67,13 @@ public final class ScreenService implements AutoCloseable {
 
     /** Returns the size of the screen, and how VNC viewers reach it. */
     public Operation.DisplayState state() {
+        boolean on = display.screen().isOn(); // first, since it may set the size
         Area size = display.screen().area();
         VncListener vnc = listener;
         return new Operation.DisplayState(
                 size.width(),
                 size.height(),
-                display.screen().isOn(),
+                on,
                 vnc == null ? null : vnc.address(),
                 vnc == null ? null : vnc.password());
     }

@@ -97,10 +97,23 @@ public final class GrubDisk {
      * Makes the raw image with another init, which finds the balloon's modules in {@code /modules}.
      */
     public static Path create(Path folder, String init) throws IOException, InterruptedException {
-        StockGuest stock = StockGuest.obtain(CacheFolder.of(new Home(System.getenv())), line -> {});
+        return create(folder, init, StockGuest.Flavour.CLOUD, StockModules.BALLOON);
+    }
+
+    /** Like {@link #create(Path, String)}, with the kernel and the modules for a screen. */
+    public static Path withScreen(Path folder, String init)
+            throws IOException, InterruptedException {
+        return create(folder, init, StockGuest.Flavour.GENERIC, StockModules.SCREEN);
+    }
+
+    private static Path create(
+            Path folder, String init, StockGuest.Flavour flavour, List<String> driver)
+            throws IOException, InterruptedException {
+        CacheFolder cache = CacheFolder.of(new Home(System.getenv()));
+        StockGuest stock = StockGuest.obtain(cache, flavour, _ -> {});
         Path disk = folder.resolve("grub.raw");
         Path initrd = folder.resolve("initrd");
-        writeInitrd(initrd, stock, init);
+        writeInitrd(initrd, stock, init, driver);
         write(disk, CONFIGURATION);
         copy(disk + PARTITION_START, stock.kernel(), "::/vmlinuz");
         copy(disk + PARTITION_START, initrd, "::/initrd");
@@ -115,7 +128,7 @@ public final class GrubDisk {
         Files.createDirectories(tree.resolve("boot/grub"));
         Files.writeString(tree.resolve("boot/grub/grub.cfg"), CONFIGURATION);
         Files.copy(stock.kernel(), tree.resolve("vmlinuz"));
-        writeInitrd(tree.resolve("initrd"), stock, INIT);
+        writeInitrd(tree.resolve("initrd"), stock, INIT, StockModules.BALLOON);
         Path disc = folder.resolve("grub.iso");
         Tool.run("grub-mkrescue", "--locales=", "--fonts=", "-o", disc.toString(), tree.toString());
         return disc;
@@ -150,7 +163,7 @@ public final class GrubDisk {
         Files.writeString(early, "set prefix=" + PREFIX + "\nnormal\n");
         Files.writeString(configuration, menu);
         image("i386-pc", core, early, "biosdisk");
-        image("x86_64-efi", efi, early, "test");
+        image("x86_64-efi", efi, early, "efi_gop");
         writeSectors(disk, core);
         String partition = disk + PARTITION_START;
         Tool.run(
@@ -202,7 +215,8 @@ public final class GrubDisk {
         }
     }
 
-    private static void writeInitrd(Path target, StockGuest stock, String init) throws IOException {
+    private static void writeInitrd(Path target, StockGuest stock, String init, List<String> driver)
+            throws IOException {
         try (OutputStream out = Files.newOutputStream(target);
                 CpioWriter cpio = new CpioWriter(out)) {
             cpio.directory("dev", 0755);
@@ -210,7 +224,7 @@ public final class GrubDisk {
             cpio.characterDevice("dev/console", 0600, 5, 1);
             cpio.file("busybox", 0755, Files.readAllBytes(stock.busybox()));
             cpio.directory("modules", 0755);
-            List<List<String>> drivers = List.of(StockModules.BUS, StockModules.BALLOON);
+            List<List<String>> drivers = List.of(StockModules.BUS, driver);
             int number = 0;
             for (Path module : StockModules.files(stock.modules(), drivers)) {
                 cpio.file("modules/" + number++, 0644, Files.readAllBytes(module));

@@ -6,9 +6,12 @@ import io.queztl.machine.state.Snapshottable;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The firmware configuration device of QEMU (QEMU's {@code docs/specs/fw_cfg}): numbered items and
@@ -20,9 +23,9 @@ import java.util.function.Supplier;
  * 4  address of a DMA descriptor, 64 bits, big-endian; writing its low half starts the transfer
  * </pre>
  *
- * <p>A DMA descriptor is control (32 bits), length (32) and address (64), all big-endian. All items
- * are read-only; what follows an item's end reads as zeros. An item is made when it is selected, so
- * that it can tell what the firmware has set up before.
+ * <p>A DMA descriptor is control (32 bits), length (32) and address (64), all big-endian. Only a
+ * {@link #writableFile} can be written; what follows an item's end reads as zeros. An item is made
+ * when it is selected, so that it can tell what the firmware has set up before.
  */
 public final class FwCfg implements BusDevice, Snapshottable<FwCfgState> {
     /** Number of ports. */
@@ -68,7 +71,7 @@ public final class FwCfg implements BusDevice, Snapshottable<FwCfgState> {
 
     private static final byte[] NOTHING = {};
 
-    private record File(int size, Supplier<byte[]> content) {}
+    private record File(int size, Supplier<byte[]> content, @Nullable Consumer<byte[]> writer) {}
 
     private final GuestMemory memory;
     private final Map<Integer, Supplier<byte[]>> items = new TreeMap<>();
@@ -118,10 +121,19 @@ public final class FwCfg implements BusDevice, Snapshottable<FwCfgState> {
      * @param size bytes that the directory names; the content is cut or padded to it
      */
     public void file(String name, int size, Supplier<byte[]> content) {
+        add(name, new File(size, content, null));
+    }
+
+    /** Adds a file that reads as zeros, and that the guest writes as a whole, by one transfer. */
+    public void writableFile(String name, int size, Consumer<byte[]> writer) {
+        add(name, new File(size, () -> NOTHING, writer));
+    }
+
+    private void add(String name, File added) {
         if (name.length() >= NAME_BYTES) {
             throw new IllegalArgumentException("fw_cfg file name '" + name + "'");
         }
-        files.put(name, new File(size, content));
+        files.put(name, added);
         int key = FIRST_FILE;
         for (File file : files.values()) {
             items.put(key++, () -> Arrays.copyOf(file.content.get(), file.size));
@@ -202,12 +214,29 @@ public final class FwCfg implements BusDevice, Snapshottable<FwCfgState> {
                 copy(address, length);
             }
         } else if ((control & DMA_WRITE) != 0) {
-            fine = length == 0;
+            fine = length == 0 || writeFile(address, length);
         }
-        if (fine && (control & (DMA_READ | DMA_SKIP)) != 0) {
+        if (fine && (control & (DMA_READ | DMA_SKIP | DMA_WRITE)) != 0) {
             offset = (int) Math.min(offset + length, Integer.MAX_VALUE);
         }
         memory.write32(descriptor, fine ? 0 : Integer.reverseBytes(DMA_ERROR));
+    }
+
+    private boolean writeFile(long address, long length) {
+        int index = selector - FIRST_FILE;
+        File file =
+                index >= 0 && index < files.size() ? List.copyOf(files.values()).get(index) : null;
+        if (file == null
+                || file.writer == null
+                || offset != 0
+                || length != file.size
+                || !memory.isRam(address, length)) {
+            return false;
+        }
+        byte[] content = new byte[file.size];
+        memory.read(address, content, 0, content.length);
+        file.writer.accept(content);
+        return true;
     }
 
     private void copy(long address, long length) {

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,9 +16,13 @@ public final class Screen {
     /** The most pixels of a row or a column. */
     public static final int MAX_SIDE = View.TILE * Long.SIZE;
 
+    private static final long POLL_NANOS = 50_000_000;
+
     private final List<View> views = new ArrayList<>();
     private Picture picture;
     private boolean on;
+    private @Nullable Runnable polled;
+    private long nextPoll = System.nanoTime();
     private @Nullable Cursor cursor;
     private int cursorX;
     private int cursorY;
@@ -93,6 +98,40 @@ public final class Screen {
         notifyAll();
     }
 
+    /**
+     * Sets a device that is not notified of the guest's changes. It draws under the screen's lock,
+     * and only while the screen is looked at.
+     *
+     * @param device null for none; the former one is then not called again
+     */
+    public synchronized void poll(@Nullable Runnable device) {
+        polled = device;
+    }
+
+    private void refresh() {
+        if (polled != null) {
+            polled.run();
+            nextPoll = System.nanoTime() + POLL_NANOS;
+        }
+    }
+
+    /**
+     * Waits for a notification; it may return without one.
+     *
+     * @param polling whether the caller wants the changes of a polled device
+     */
+    @SuppressWarnings("WaitNotInLoop") // the caller has the loop
+    synchronized void awaitChange(boolean polling) throws InterruptedException {
+        long left = nextPoll - System.nanoTime();
+        if (!polling || polled == null) {
+            wait();
+        } else if (left > 0) {
+            TimeUnit.NANOSECONDS.timedWait(this, left);
+        } else {
+            refresh();
+        }
+    }
+
     private Area cursorArea() {
         return cursor == null
                 ? Area.EMPTY
@@ -103,6 +142,7 @@ public final class Screen {
 
     /** Whether the guest shows anything. */
     public synchronized boolean isOn() {
+        refresh();
         return on;
     }
 
@@ -127,11 +167,13 @@ public final class Screen {
 
     /** Returns a copy of the whole screen, with the cursor. */
     public synchronized Picture screenshot() {
+        refresh();
         return read(picture.area(), true);
     }
 
     /** Returns a new view, for which everything is damaged. The caller closes it. */
     public synchronized View watch() {
+        refresh();
         View view = new View(this, views::remove);
         views.add(view);
         return view;

@@ -128,7 +128,7 @@ public final class View implements AutoCloseable {
     public @Nullable Changes await() throws InterruptedException {
         synchronized (screen) {
             while (!closed && !(waiting && (resized || reshaped || hasRequestedDamage()))) {
-                screen.wait();
+                screen.awaitChange(waiting);
             }
             if (closed) {
                 return null;

@@ -6,6 +6,8 @@ import io.queztl.machine.memory.GuestMemory;
 import io.queztl.testkit.random.Seeds;
 import io.queztl.testkit.state.SnapshotContract;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -113,6 +115,21 @@ class FwCfgTest extends SnapshotContract<FwCfg, FwCfgState> {
         cfg.write(4, 8, -1); // no descriptor there
         cfg.write(4, 8, Long.reverseBytes(RAM - 8));
         assertThat(text(cfg, 0, 4)).isEqualTo("QEMU");
+    }
+
+    @Test
+    void writableFile_isWrittenOnlyAsAWhole() {
+        FwCfg cfg = create();
+        List<byte[]> written = new ArrayList<>();
+        cfg.writableFile("etc/c", 4, written::add);
+        memory.write32(TARGET, 0x0403_0201);
+        int write = 0x22 << 16 | SELECT | WRITE;
+        assertThat(dma(cfg, write, 3, TARGET)).isEqualTo(1);
+        assertThat(dma(cfg, write, 4, RAM - 2)).isEqualTo(1);
+        assertThat(dma(cfg, 0x21 << 16 | SELECT | WRITE, 6, TARGET)).isEqualTo(1);
+        assertThat(dma(cfg, write, 4, TARGET)).isZero();
+        assertThat(dma(cfg, WRITE, 4, TARGET)).isEqualTo(1);
+        assertThat(written).containsExactly(new byte[] {1, 2, 3, 4});
     }
 
     /** No access throws, and none writes what no descriptor names. */

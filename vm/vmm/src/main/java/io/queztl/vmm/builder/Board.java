@@ -137,6 +137,9 @@ final class Board {
     /** The GPU's service; null without a GPU. Set before devices are added. */
     @Nullable ComputeService compute;
 
+    /** Whether a screen gets a frame buffer for UEFI. Set before devices are added. */
+    boolean hasFrameBuffer;
+
     /** The firmware's variables; null without firmware. */
     @Nullable VariableStore variables;
 

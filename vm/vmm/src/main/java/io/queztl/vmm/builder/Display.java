@@ -1,5 +1,6 @@
 package io.queztl.vmm.builder;
 
+import io.queztl.devices.firmware.RamFrameBuffer;
 import io.queztl.devices.legacy.I8042;
 import io.queztl.devices.legacy.Vga;
 import io.queztl.devices.screen.Picture;
@@ -15,8 +16,14 @@ import org.jspecify.annotations.Nullable;
 
 /** A VM's screen, with the GPU that draws it and the devices that take its viewers' input. */
 public final class Display implements ScreenInput {
-    /** The name of the part. */
-    static final String VGA = "vga";
+    /** The names of the parts. */
+    static final String VGA = "vga", FRAME_BUFFER = "ramfb";
+
+    /**
+     * The GPU's class beside a frame buffer. OVMF leaves such a GPU alone, and Linux's driver for
+     * it takes the frame buffer's place instead of adding a second monitor.
+     */
+    private static final int VGA_CLASS = 0x03_0000;
 
     private final Screen screen;
     private final @Nullable I8042 earlyKeyboard;
@@ -32,7 +39,7 @@ public final class Display implements ScreenInput {
         gpu =
                 slots.add(
                         new VirtioGpu("screen", memory, screen, board.compute),
-                        VirtioGpu.PCI_CLASS);
+                        board.hasFrameBuffer ? VGA_CLASS : VirtioGpu.PCI_CLASS);
         keyboard =
                 slots.add(
                         new VirtioInput("screen-keyboard", memory, InputKind.KEYBOARD),
@@ -45,13 +52,25 @@ public final class Display implements ScreenInput {
 
     /** Adds a VGA, which has the screen while the GPU has no driver. */
     void addVga(Board board) {
-        Vga vga = board.parts.add(VGA, new Vga(board.timers, this::showVga));
+        Vga vga = board.parts.add(VGA, new Vga(board.timers, this::showEarly));
         board.ports.add(Layout.VGA_PORT, Vga.PORTS, vga.ports());
         board.mmio.add(Layout.VGA_WINDOW, Vga.WINDOW, vga.window());
         board.memory.remap(Layout.VGA_WINDOW, Vga.WINDOW, -1, false);
     }
 
-    private void showVga(Picture picture) {
+    /** Adds the frame buffer of UEFI, which has the screen while the GPU has no driver. */
+    RamFrameBuffer addFrameBuffer(Board board) {
+        RamFrameBuffer buffer = board.parts.add(FRAME_BUFFER, new RamFrameBuffer(board.memory));
+        screen.poll(() -> {
+            if (!gpu.live() && buffer.picture() instanceof Picture picture) {
+                showEarly(picture);
+            }
+        });
+        board.closer.add((AutoCloseable) () -> screen.poll(null)); // before the memory is closed
+        return buffer;
+    }
+
+    private void showEarly(Picture picture) {
         // Under the screen's lock, so that this never follows the GPU's first picture.
         synchronized (screen) {
             if (!gpu.live()) {

@@ -64,6 +64,11 @@ final class FirmwareDevices {
         variables = closer.add(VariableStore.open(config, MAX_BYTES - rom.length, detached));
     }
 
+    /** Only UEFI has variables. */
+    boolean isUefi() {
+        return config.variables() != null;
+    }
+
     boolean hasVgaBios() {
         return vgaBios != null;
     }
@@ -134,6 +139,9 @@ final class FirmwareDevices {
         }
         if (vga && vgaBios != null) {
             cfg.file("vgaroms/vgabios.bin", vgaBios);
+        }
+        if (board.hasFrameBuffer && board.peripherals.display() instanceof Display display) {
+            display.addFrameBuffer(board).addTo(cfg);
         }
         Supplier<AcpiLinker> tables =
                 () -> AcpiLinker.of(board.current(machine).withPci(pci(board, bridge)));

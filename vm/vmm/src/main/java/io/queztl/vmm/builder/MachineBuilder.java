@@ -299,6 +299,8 @@ public final class MachineBuilder {
         PciSlots slots = new PciSlots(board, bridge, givenSlots);
         List<String> chipset = board.parts.names();
         StandardDevices.add(board.memory, slots);
+        board.hasFrameBuffer =
+                firmware != null && board.keeps(Display.FRAME_BUFFER, saved, firmware.isUefi());
         OptionalDevices devices = new OptionalDevices(board, slots, console);
         devices.add(bare ? null : saved);
         if (bare) {
