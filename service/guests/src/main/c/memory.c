@@ -91,10 +91,11 @@ static void plug(void)
     write_file("/sys/devices/system/memory/auto_online_blocks", "online", 6);
     uint64_t bytes = read_slot("/sun") * MIB;
     next_slot++;
-    for (int i = 0; i < PLUG_MILLIS && read_total() + 64 * MIB < before + bytes; i += 5) SYS(poll, 0, 0, 5);
+    int waited = 0;
+    for (; waited < PLUG_MILLIS && read_total() + 64 * MIB < before + bytes; waited += 5) SYS(poll, 0, 0, 5);
     slots_left = read_total() > before;
     /* The total rises bit by bit. This write changes nothing, but waits until the kernel has finished. */
-    if (slots_left) write_file("/sys/devices/system/memory/memory0/online", "1", 1);
+    if (slots_left && waited < PLUG_MILLIS) write_file("/sys/devices/system/memory/memory0/online", "1", 1);
     show_spare(on_demand && slots_left);
 }
 

@@ -330,8 +330,9 @@ public final class VmImport implements AutoCloseable {
         try (DiskImage disk = Images.open(first, ImageFormat.QCOW2, ImageOptions.READ_ONLY)) {
             DiskSlice all = DiskSlice.of(disk);
             for (Partition each : PartitionTable.read(all).partitions()) {
-                if (loader == null && each.type().matches(EFI_PARTITION)) {
+                if (each.type().matches(EFI_PARTITION)) {
                     loader = BootEntry.findLoader(all.slice(each.start(), each.bytes()));
+                    break; // A hostile disk could have many, each with huge folders.
                 }
             }
         } catch (DiskFormatException e) {

@@ -130,7 +130,6 @@ class DockerSharingTest extends DockerFixture {
     }
 
     @Test
-    @LongTest
     void composeProject_comesUpUnmodified_andLeavesOnlyItsFolder() throws Exception {
         Prerequisites.require(Files.exists(Tool.find("docker-compose")), "docker-compose");
         Prerequisites.require(Files.exists(Path.of("/usr/bin/curl")), "curl");
