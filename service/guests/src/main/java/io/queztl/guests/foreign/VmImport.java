@@ -336,6 +336,9 @@ public final class VmImport implements AutoCloseable {
                 }
             }
         } catch (DiskFormatException e) {
+            progress.accept(
+                    "queztl: warning: cannot read the first disk's EFI partition: %s; check that the disk is complete."
+                            .formatted(Reasons.of(e)));
             return false;
         }
         if (loader == null || loader.equals(BootEntry.DEFAULT_LOADER)) {
