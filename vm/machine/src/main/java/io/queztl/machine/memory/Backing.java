@@ -36,7 +36,17 @@ public sealed interface Backing {
             return ram;
         }
 
-        /** Copies the whole content into an empty file. */
+        /** Returns where the next data or change is, from a position on; else the largest long. */
+        public long next(long position) {
+            long data = file.nextData(position);
+            long next = data < 0 ? Long.MAX_VALUE : data;
+            for (Changes each : changes) {
+                next = Math.min(next, each.next(position));
+            }
+            return next;
+        }
+
+        /** Copies the content into a file, but for the ranges that {@link #next} skips. */
         void copyTo(HostFile to, long bytes) {
             SparseCopy.copy(file, 0, bytes, to);
             changes.forEach(each -> each.copyTo(to));
@@ -53,6 +63,9 @@ public sealed interface Backing {
     interface Changes extends AutoCloseable {
         /** Where the last of them ends, in bytes from the beginning of the memory. */
         long end();
+
+        /** Where the next one is, at a position or behind it; {@link Long#MAX_VALUE} for none. */
+        long next(long position);
 
         /** Puts them into a mapping that {@link Mmap#copy} has made. */
         void show(MemorySegment ram);

@@ -79,9 +79,28 @@ public final class RamFile implements AutoCloseable {
                             "the file does not have " + bytes + " bytes");
                 }
                 ram = copy.map(bytes, reserved, arena);
-                still.set(0, pieces());
+                showEmptyPieces(copy);
                 live = false;
             }
+        }
+    }
+
+    /**
+     * Leaves only those pieces still in which the copy has something. In the others a first write
+     * copies no page, and {@link #settle} need not search them; a container has gigabytes of them.
+     */
+    private void showEmptyPieces(Backing.Copy copy) {
+        still.set(0); // The origin is closed by settling, so one piece must need that.
+        for (long at = PIECE; at < bytes(); ) {
+            long next = copy.next(at);
+            long end = next < bytes() ? next & -PIECE : bytes();
+            if (end > at) {
+                Mmap.show(ram.asSlice(at, end - at), file, at, false);
+            }
+            if (end < bytes()) {
+                still.set((int) (end / PIECE));
+            }
+            at = end + PIECE;
         }
     }
 

@@ -206,8 +206,8 @@ final class MemoryChanges implements Backing.Changes {
         return runs;
     }
 
-    /** Where the next change is, at a position or behind it; {@link Long#MAX_VALUE} for none. */
-    long next(long position) {
+    @Override
+    public long next(long position) {
         int run = runs.behind(position);
         return run == runs.count() ? Long.MAX_VALUE : Math.max(position, runs.start(run));
     }

@@ -58,7 +58,7 @@ final class SavedMemory implements AutoCloseable {
     }
 
     /** Returns the backing for a restored machine, which takes ownership of the files. */
-    Backing backing() {
+    Backing.Copy backing() {
         return new Backing.Copy(file, changes);
     }
 
@@ -68,12 +68,7 @@ final class SavedMemory implements AutoCloseable {
 
     /** Where there may be something else than zeros, at a position or behind it; or the end. */
     long next(long position) {
-        long data = file.nextData(position);
-        long next = data < 0 ? length() : data;
-        for (MemoryChanges each : changes) {
-            next = Math.min(next, each.next(position));
-        }
-        return next;
+        return Math.min(backing().next(position), length());
     }
 
     /** Reads whole pages; what is behind the end is zero. */
