@@ -345,7 +345,11 @@ public final class Notes {
         if (other && attributeOf(before) == null) {
             throw new ShareException(EPERM);
         }
-        if (mode != null) {
+        // Archivers give a new file the mode that it has. That would cost a call of the broker.
+        if (mode != null
+                && !(ours(before)
+                        && (mode & HOST_MODE) == (before.mode() & 07777)
+                        && before.changedRecently())) {
             target.mode(mode & HOST_MODE);
         }
         boolean chown = newUser != null || newGroup != null;
