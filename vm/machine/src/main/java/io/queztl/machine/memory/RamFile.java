@@ -24,6 +24,8 @@ import org.jspecify.annotations.Nullable;
  *     └──── settle, piece by piece ◀────────────┘◀──── restored from a saved machine's file
  * </pre>
  *
+ * <p>A restored machine's empty pieces are live from the start.
+ *
  * <p>This lets a machine be saved while it runs: it is paused for {@link #freeze}, and for a few
  * milliseconds at intervals afterwards. {@link #freeze} and {@link #settle} require paused vCPUs
  * and devices.
@@ -294,15 +296,15 @@ public final class RamFile implements AutoCloseable {
      * Returns the all-zero pages of a live piece to the host. The machine must be paused.
      *
      * @param piece 0, or the result of the previous call
-     * @return the next piece, or -1 after the last one
+     * @return the next piece with data, or -1 after the last one
      */
     public synchronized int trim(int piece) {
         long end = Math.min((piece + 1) * PIECE, bytes());
         if (closed) {
             return -1;
         }
-        if (!still.get(piece)) {
-            try (HostFile own = file.open()) {
+        try (HostFile own = file.open()) {
+            if (!still.get(piece)) {
                 // To look at a hole by the mapping would fill it.
                 for (long at = own.nextData(piece * PIECE); at >= 0 && at < end; ) {
                     long hole = own.nextHole(at);
@@ -312,8 +314,9 @@ public final class RamFile implements AutoCloseable {
                     at = own.nextData(hole);
                 }
             }
+            long next = end == bytes() ? -1 : own.nextData(end);
+            return next < 0 ? -1 : (int) (next / PIECE);
         }
-        return end == bytes() ? -1 : piece + 1;
     }
 
     private void trim(long start, long end) {

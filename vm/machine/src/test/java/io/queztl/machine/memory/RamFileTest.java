@@ -13,6 +13,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.Random;
@@ -68,6 +69,32 @@ class RamFileTest {
             assertThat(memory.read64(0)).isEqualTo(3);
             assertThat(memory.read64(PAGE)).isEqualTo(4);
             assertThat(memory.read64(20 << 20)).isZero();
+        }
+    }
+
+    @Test
+    void restoredMemory_isLiveWhereTheSnapshotHasNothing() throws IOException {
+        long bytes = 100 << 20, saved = (48 << 20) - PAGE, empty = 16 << 20, last = bytes - PAGE;
+        Path path = Files.createFile(folder.resolve("memory"));
+        try (HostFile out = HostFile.open(path.toString(), false);
+                Arena arena = Arena.ofConfined()) {
+            out.setLength(bytes);
+            out.writeAll(saved, arena.allocateFrom(ValueLayout.JAVA_LONG, 1));
+            assumeTrue(out.reportsHoles(), "the file system reports no holes");
+        }
+        Backing backing = new Backing.Copy(HostFile.open(path.toString(), true), List.of());
+        try (GuestMemory memory = new GuestMemory(bytes, GuestMemory.LOW_RAM_LIMIT, 0, backing);
+                HostFile live = file(memory).open()) {
+            long[] written = {0, saved - PAGE, empty, saved + PAGE, last};
+            Arrays.stream(written).forEach(at -> memory.write64(at, 2));
+            assertThat(memory.read64(saved)).isOne();
+            assertThat(Arrays.stream(written).map(at -> first(live, at)))
+                    .containsExactly(0L, 0L, 2L, 2L, 2L);
+
+            settle(file(memory));
+
+            assertThat(first(live, saved)).isOne();
+            assertThat(Arrays.stream(written).map(at -> first(live, at))).containsOnly(2L);
         }
     }
 
