@@ -226,7 +226,9 @@ final class StartRehearsal {
                     HostIo.NONE,
                     DETACHED,
                     (vm, io, listener, lock) ->
-                            new VmRunner(own, vm, io, listener).persistent(lock).dryRun());
+                            new VmRunner(own, vm, io, listener)
+                                    .persistent(lock)
+                                    .purpose(VmRunner.Purpose.DRY_RUN));
         } finally {
             Log.recordIn(null);
             FileTrees.deleteQuietly(sockets);

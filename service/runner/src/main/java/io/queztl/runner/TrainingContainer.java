@@ -125,7 +125,9 @@ public final class TrainingContainer {
                 HostIo.NONE,
                 listener,
                 (vm, io, events, lock) ->
-                        new VmRunner(own, vm, io, events).persistent(lock).training());
+                        new VmRunner(own, vm, io, events)
+                                .persistent(lock)
+                                .purpose(VmRunner.Purpose.TRAINING));
     }
 
     private static void use(Client client, Home own, StoredVm stored) {

@@ -67,10 +67,22 @@ public final class VmRunner {
     private @Nullable BuiltVm standby;
     private @Nullable IncomingMigration incoming;
     private @Nullable MemoryPromise standbyMemory;
-    private boolean rehearsal;
-    private boolean dryRun;
-    private boolean training;
+    private Purpose purpose = Purpose.USER;
     private @Nullable BooleanSupplier endsRehearsal;
+
+    /** What a run is for. Only a user's VM takes a promise of memory, and drops privileges. */
+    public enum Purpose {
+        USER,
+        /** It warms up the JVM for a later VM, without a control socket. */
+        REHEARSAL,
+        /**
+         * It does all that a start does on the host, and then ends. No vCPU runs, and the guest
+         * must be in the {@link EntrypointCache}.
+         */
+        DRY_RUN,
+        /** It trains the AOT cache, with a control socket and all caches, in scratch folders. */
+        TRAINING
+    }
 
     /**
      * Creates a runner for a VM that is deleted when it exits.
@@ -114,34 +126,16 @@ public final class VmRunner {
         return this;
     }
 
-    /**
-     * Runs only to warm up the JVM for a later VM: without a control socket, and without dropping
-     * this process's privileges.
-     */
-    public VmRunner rehearsal() {
-        rehearsal = true;
+    /** Sets what the run is for; by default, a user. */
+    public VmRunner purpose(Purpose newPurpose) {
+        purpose = newPurpose;
         return this;
     }
 
-    /** Like {@link #rehearsal()}; its guest is stopped once the later VM is due. */
+    /** Runs a {@link Purpose#REHEARSAL}, whose guest is stopped once the later VM is due. */
     VmRunner rehearsal(BooleanSupplier laterVmIsDue) {
         endsRehearsal = laterVmIsDue;
-        return rehearsal();
-    }
-
-    /**
-     * Like {@link #rehearsal()}, but does all that a start does on the host, and then ends. No vCPU
-     * runs, and the guest must be in the {@link EntrypointCache}.
-     */
-    VmRunner dryRun() {
-        dryRun = true;
-        return rehearsal();
-    }
-
-    /** Like {@link #rehearsal()}, but with a control socket and all caches, in scratch folders. */
-    VmRunner training() {
-        training = true;
-        return rehearsal();
+        return purpose(Purpose.REHEARSAL);
     }
 
     private static void stopWhen(BooleanSupplier due, VirtualMachine vm) {
@@ -199,7 +193,7 @@ public final class VmRunner {
         try (VolumeLocks volumes = VolumeLocks.acquire(spec, home, resumed);
                 ControlSocket socket =
                         new ControlSocket(
-                                home, spec.name(), io.err(), !rehearsal || dryRun || training);
+                                home, spec.name(), io.err(), purpose != Purpose.REHEARSAL);
                 MemoryPromise memory = openPromise()) {
             memory.claim(spec.memoryBytes() / spec.members());
             DiskReports disks = new DiskReports(spec.devices(DiskConfig.class));
@@ -266,14 +260,14 @@ public final class VmRunner {
                                 context, built, socket, memory, volumes, listener, incoming,
                                 journal);
                 disks.watch(vm.peripherals().disks(), spec.patience(), guest.keepsData(), io);
-                if (dryRun) {
+                if (purpose == Purpose.DRY_RUN) {
                     guest.stopAtOnce();
                 }
-                Ending ending = guest.awaitEnd(resolveHealthCheck(), !rehearsal);
+                Ending ending = guest.awaitEnd(resolveHealthCheck(), purpose == Purpose.USER);
                 status = exitStatus.applyAsInt(ending);
                 migrated = ending.outcome() instanceof Outcome.Migrated;
                 guest.finish(ending, status);
-                if (AotTraining.isRecording() && !training) {
+                if (AotTraining.isRecording() && purpose != Purpose.TRAINING) {
                     AotTraining.complete(context, built);
                 }
             }
@@ -296,7 +290,7 @@ public final class VmRunner {
     private MemoryPromise openPromise() {
         return standbyMemory != null
                 ? standbyMemory
-                : rehearsal ? MemoryPromise.UNLIMITED : MemoryPromise.open(home);
+                : purpose == Purpose.USER ? MemoryPromise.open(home) : MemoryPromise.UNLIMITED;
     }
 
     /** Tries the sources, fastest first. The files that the VM booted from are deleted then. */
@@ -304,7 +298,8 @@ public final class VmRunner {
         VmSource[] sources = {
             new StandbySource(standby),
             new SnapshotSource(),
-            rehearsal && !training ? _ -> null : new EntrypointCache(), // its image is temporary
+            // The image of a rehearsal is temporary.
+            purpose == Purpose.REHEARSAL ? _ -> null : new EntrypointCache(),
             new DistroCacheSource(),
             new BootCacheSource(),
             new ColdBootSource()
@@ -313,7 +308,7 @@ public final class VmRunner {
             if (incoming != null) {
                 return incoming.open(context);
             }
-            if (dryRun) {
+            if (purpose == Purpose.DRY_RUN) {
                 return EntrypointCache.restore(context);
             }
             for (VmSource source : sources) {

@@ -161,7 +161,8 @@ class VmRunnerTest {
         Started started = new Started();
         VmRunner runner = new VmRunner(home("1"), spec(POWER_OFF), HostIo.NONE, started);
 
-        assertThat(run(runner.rehearsal())).isInstanceOf(Outcome.PoweredOff.class);
+        assertThat(run(runner.purpose(VmRunner.Purpose.REHEARSAL)))
+                .isInstanceOf(Outcome.PoweredOff.class);
         assertThat(started.name).isNotDone();
     }
 }

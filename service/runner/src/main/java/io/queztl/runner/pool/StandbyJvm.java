@@ -36,7 +36,7 @@ final class StandbyJvm implements Standby {
         VmRunner.prepare();
         for (int i = 0; i < REHEARSALS; i++) {
             new VmRunner(home, vm, new BufferedOutput().streams(), RunListener.NONE)
-                    .rehearsal()
+                    .purpose(VmRunner.Purpose.REHEARSAL)
                     .run(ending -> ExitStatus.OK);
         }
         IdleMemory.release(() -> {}, () -> {});
