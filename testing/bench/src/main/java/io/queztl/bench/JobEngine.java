@@ -1,6 +1,8 @@
 package io.queztl.bench;
 
 import java.io.IOException;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -129,10 +131,19 @@ final class JobEngine implements AutoCloseable {
     /** Waits until the server listens. */
     void awaitSocket() throws IOException, InterruptedException {
         long end = System.nanoTime() + START_LIMIT.toNanos();
-        while (!Files.exists(socket)) {
+        while (!listens()) {
             if (server.waitFor(10, TimeUnit.MILLISECONDS) || System.nanoTime() - end > 0) {
                 throw new IOException("its server did not start: " + Files.readString(log()));
             }
+        }
+    }
+
+    /** A socket's file exists before its server listens. */
+    private boolean listens() {
+        try (SocketChannel _ = SocketChannel.open(UnixDomainSocketAddress.of(socket))) {
+            return true;
+        } catch (IOException e) {
+            return false;
         }
     }
 
