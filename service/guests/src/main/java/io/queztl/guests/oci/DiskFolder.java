@@ -116,10 +116,7 @@ public final class DiskFolder implements Closeable {
         files.visitExcept(skipped::contains, visitor);
     }
 
-    /**
-     * Measures the files, and compares their inodes with those of an earlier state, if one is
-     * given.
-     */
+    /** Compares the files' inodes with those of an earlier state, if one is given. */
     Ext4Survey survey(@Nullable DiskFolder earlier) throws IOException {
         return new Ext4Survey(files, earlier == null ? null : earlier.files);
     }

@@ -8,6 +8,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -410,11 +411,33 @@ public final class Ext4Reader implements DiskFiles {
         return superblock.inodes();
     }
 
-    private Ext4Inode inode(long number) throws IOException {
-        return Ext4Inode.of(number, inodeBytes(number));
+    int inodeSize() {
+        return superblock.inodeSize();
     }
 
-    ByteBuffer inodeBytes(long number) throws IOException {
+    private Ext4Inode inode(long number) throws IOException {
+        return Ext4Inode.of(number, blocks.bytes(placeOf(number), superblock.inodeSize()));
+    }
+
+    /** Returns an inode's position in its group, from 0. */
+    long indexInGroup(long number) {
+        return (number - 1) % superblock.inodesPerGroup();
+    }
+
+    /** Reads so many inodes in one go, or fewer if their group ends. */
+    ByteBuffer inodes(long first, int most) throws IOException {
+        int size = superblock.blockSize();
+        long at = placeOf(first);
+        int bytes =
+                (int) Math.min(most, superblock.inodesPerGroup() - indexInGroup(first))
+                        * inodeSize();
+        int skipped = (int) (at % size);
+        return blocks.run(at / size, Math.ceilDiv(skipped + bytes, size))
+                .slice(skipped, bytes)
+                .order(ByteOrder.LITTLE_ENDIAN);
+    }
+
+    private long placeOf(long number) throws IOException {
         long group = (number - 1) / superblock.inodesPerGroup();
         if (number < 1 || number > superblock.inodes() || group >= superblock.groups()) {
             throw new DiskFormatException(
@@ -427,10 +450,9 @@ public final class Ext4Reader implements DiskFiles {
         if (descriptor.limit() > Ext4Layout.DESCRIPTOR_BYTES) {
             table |= (long) descriptor.getInt(Ext4Layout.G_INODE_TABLE_HIGH) << 32;
         }
-        long within = (number - 1) % superblock.inodesPerGroup() * superblock.inodeSize();
+        long within = indexInGroup(number) * superblock.inodeSize();
         blocks.check(table, within / superblock.blockSize() + 1);
-        long at = table * superblock.blockSize() + within;
-        return blocks.bytes(at, superblock.inodeSize());
+        return table * superblock.blockSize() + within;
     }
 
     private Map<String, byte[]> attributes(Ext4Inode inode) throws IOException {

@@ -18,6 +18,9 @@ import org.jspecify.annotations.Nullable;
  * in its inode.
  */
 public final class Ext4Survey {
+    /** So many inodes are read and compared together. */
+    private static final int RUN = Long.SIZE;
+
     private final Ext4Reader files;
     private final @Nullable Ext4Reader earlier;
 
@@ -25,9 +28,17 @@ public final class Ext4Survey {
     private final Map<Long, Long> parents = new HashMap<>();
 
     private final Set<Long> touchedTrees = new HashSet<>();
-    private final Set<Long> linked = new HashSet<>();
     private final Deque<Ext4Inode> unread = new ArrayDeque<>();
-    private long bytes;
+
+    /** By the number of their first inode. */
+    private final Map<Long, Run> runs = new HashMap<>();
+
+    /** What is known of neighbouring inodes, with a bit for each. */
+    private static final class Run {
+        final Map<Long, Ext4Inode> directories = new HashMap<>();
+        long unchanged;
+        long linked;
+    }
 
     /**
      * Makes the pass.
@@ -36,7 +47,13 @@ public final class Ext4Survey {
      */
     public Ext4Survey(Ext4Reader files, @Nullable Ext4Reader earlier) throws IOException {
         this.files = files;
-        this.earlier = earlier != null && earlier.uuid().equals(files.uuid()) ? earlier : null;
+        this.earlier =
+                earlier != null
+                                && earlier.uuid().equals(files.uuid())
+                                && earlier.inodeSize() == Ext4Layout.INODE_BYTES
+                                && files.inodeSize() == Ext4Layout.INODE_BYTES
+                        ? earlier
+                        : null;
         add(Ext4Layout.ROOT_INODE, 0);
         List<Long> children = new ArrayList<>();
         while (unread.pollLast() instanceof Ext4Inode directory) {
@@ -52,28 +69,20 @@ public final class Ext4Survey {
     }
 
     private void add(long number, long parent) throws IOException {
-        ByteBuffer raw = files.inodeBytes(number);
-        Ext4Inode inode = Ext4Inode.of(number, raw);
-        boolean hasLinks = !inode.directory() && raw.getShort(Ext4Layout.I_LINKS) != 1;
-        if (inode.directory()) {
+        Run run = runOf(number);
+        Ext4Inode directory = run.directories.get(number);
+        if (directory != null) {
             if (parents.put(number, parent) != null) {
-                throw files.damaged(inode);
+                throw files.damaged(directory);
             }
-            unread.add(inode);
-        } else if (inode.file() && (!hasLinks || linked.add(number))) {
-            bytes += inode.size();
+            unread.add(directory);
         }
-        if (hasLinks || !isUnchanged(number, raw)) {
-            long tree = inode.directory() ? number : parent;
+        if (((run.linked | ~run.unchanged) & bit(number)) != 0) {
+            long tree = directory != null ? number : parent;
             while (touchedTrees.add(tree)) {
                 tree = parents.getOrDefault(tree, 0L);
             }
         }
-    }
-
-    /** The total size of the regular files. */
-    public long bytes() {
-        return bytes;
     }
 
     /** Whether a directory and all below it is unchanged, and has no file with a second name. */
@@ -83,18 +92,50 @@ public final class Ext4Survey {
 
     /** Whether an inode is unchanged, except for the time of its last access. */
     public boolean isUnchanged(long number) throws IOException {
-        return isUnchanged(number, files.inodeBytes(number));
+        return (runOf(number).unchanged & bit(number)) != 0;
     }
 
-    private boolean isUnchanged(long number, ByteBuffer now) throws IOException {
-        if (earlier == null
-                || number > earlier.inodeCount()
-                || now.limit() != Ext4Layout.INODE_BYTES) {
-            return false;
+    private long bit(long number) {
+        return 1L << files.indexInGroup(number) % RUN;
+    }
+
+    private Run runOf(long number) throws IOException {
+        long first = number - files.indexInGroup(number) % RUN;
+        Run run = runs.get(first);
+        if (run == null) {
+            run = read(first);
+            runs.put(first, run);
         }
-        ByteBuffer was = earlier.inodeBytes(number);
-        return was.equals(now)
-                || was.limit() == now.limit() && withoutAccess(was).equals(withoutAccess(now));
+        return run;
+    }
+
+    private Run read(long first) throws IOException {
+        ByteBuffer now = files.inodes(first, RUN);
+        ByteBuffer was =
+                earlier == null || first > earlier.inodeCount()
+                        ? ByteBuffer.allocate(0)
+                        : earlier.inodes(first, RUN);
+        boolean same = now.equals(was);
+        int size = files.inodeSize();
+        Run run = new Run();
+        for (int i = 0, at = 0; at < now.limit(); i++, at += size) {
+            if (same || at < was.limit() && isSame(was.slice(at, size), now.slice(at, size))) {
+                run.unchanged |= 1L << i;
+            }
+            int type = now.getShort(at + Ext4Layout.I_MODE) & Ext4Layout.TYPE_MASK;
+            if (type == Ext4Layout.TYPE_DIRECTORY) {
+                // A copy, so that the whole table does not stay in memory.
+                ByteBuffer own = ByteBuffer.allocate(size).order(now.order()).put(0, now, at, size);
+                run.directories.put(first + i, Ext4Inode.of(first + i, own));
+            } else if (now.getShort(at + Ext4Layout.I_LINKS) != 1) {
+                run.linked |= 1L << i;
+            }
+        }
+        return run;
+    }
+
+    private static boolean isSame(ByteBuffer was, ByteBuffer now) {
+        return was.equals(now) || withoutAccess(was).equals(withoutAccess(now));
     }
 
     private static ByteBuffer withoutAccess(ByteBuffer inode) {
