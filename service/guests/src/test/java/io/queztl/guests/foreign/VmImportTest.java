@@ -19,6 +19,7 @@ import java.lang.foreign.MemorySegment;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -89,6 +90,7 @@ class VmImportTest {
     private final byte[] data = new byte[1 << 20];
     private Path target = Path.of("");
     private List<String> losses = List.of();
+    private final List<String> progress = new ArrayList<>();
 
     @BeforeEach
     void writeDisk() throws IOException {
@@ -111,7 +113,7 @@ class VmImportTest {
         target = Files.createTempDirectory(folder, "vm");
         try (VmImport vm = VmImport.open(home, folder.resolve(file), null)) {
             losses = vm.losses();
-            return vm.write(target, null, List.of(), _ -> {})
+            return vm.write(target, null, List.of(), progress::add)
                     .name(vm.name())
                     .cpus((int) vm.cpus())
                     .memoryBytes(vm.memoryBytes())
@@ -192,6 +194,10 @@ class VmImportTest {
                     /usr/sbin/sfdisk -q both.raw
                 """);
         assertThat(summary(imported("both.raw"))).contains(" ovmf ");
+        assertThat(progress)
+                .as("without a file system")
+                .anyMatch(line ->
+                        line.contains("warning: cannot read the first disk's EFI partition"));
         sh("printf 'boot code' | dd of=both.raw conv=notrunc");
         assertThat(summary(imported("both.raw"))).contains(" seabios ");
     }
