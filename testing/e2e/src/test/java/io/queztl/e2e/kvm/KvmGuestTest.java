@@ -27,6 +27,7 @@ class KvmGuestTest {
 
         KvmBed.Result result =
                 new KvmBed(job)
+                        .env("KVM_BED_EMULATOR", "scripts/qemu.sh")
                         .withAll()
                         .run(
                                 "",
