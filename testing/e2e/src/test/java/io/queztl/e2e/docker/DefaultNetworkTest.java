@@ -29,6 +29,17 @@ import org.junit.jupiter.api.Test;
 /** Web servers in the default network and in one with IPv6, and their clients. */
 class DefaultNetworkTest extends DockerFixture {
     @Test
+    void sentPackets_causeNoInterrupts() throws Exception {
+        String script =
+                """
+                ping -q -A -c 100 "$(ip route | awk '/^default/ { print $3 }')" >/dev/null &&
+                    awk '/-output\\.0$/ { for (i = 2; $i ~ /^[0-9]+$/; i++) sum += $i; print sum }' /proc/interrupts
+                """;
+        assertThat(Integer.parseInt(done("run", "--rm", image, "sh", "-c", script).strip()))
+                .isLessThan(10);
+    }
+
+    @Test
     void server_getsItsFiles_andIsFoundByAddressAndLink() throws Exception {
         done(
                 "create",

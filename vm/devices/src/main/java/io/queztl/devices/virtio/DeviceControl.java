@@ -77,6 +77,10 @@ final class DeviceControl {
     // ---- features and status
 
     long offered() {
+        return supported() & ~device.withheldFeatures();
+    }
+
+    private long supported() {
         return device.deviceFeatures() | VirtioFeatures.COMMON;
     }
 
@@ -141,7 +145,7 @@ final class DeviceControl {
     }
 
     private boolean acceptable() {
-        return (driverFeatures & ~offered()) == 0
+        return (driverFeatures & ~supported()) == 0
                 && (driverFeatures & VirtioFeatures.VERSION_1) != 0;
     }
 

@@ -97,6 +97,11 @@ public abstract class VirtioDevice implements AutoCloseable {
     /** The features of its type that it offers, without those of {@link VirtioFeatures}. */
     protected abstract long deviceFeatures();
 
+    /** The features that it does not offer, but that the driver of a saved guest may have. */
+    protected long withheldFeatures() {
+        return 0;
+    }
+
     /**
      * Serves a queue: takes what is available and gives back what is done. On a worker, with the
      * queue's lock held.

@@ -63,8 +63,10 @@ public abstract class VirtioDeviceFixture {
     }
 
     protected void start(long features) {
-        assertThat(registers.negotiate(registers.choose(features))).isTrue();
-        boolean packed = (features & VirtioFeatures.PACKED_RING) != 0;
+        // A device that withholds packed rings still takes them from a saved guest.
+        long ring = features & VirtioFeatures.PACKED_RING;
+        assertThat(registers.negotiate(registers.choose(features) | ring)).isTrue();
+        boolean packed = ring != 0;
         queues = new VirtqueueDriver[registers.queues()];
         for (int q = 0; q < queues.length; q++) {
             long base = RINGS + q * VirtqueueDriver.bytes(QUEUE);

@@ -8,6 +8,7 @@ import io.queztl.devices.net.NetworkBackend.Offloads;
 import io.queztl.devices.net.PublishedPort;
 import io.queztl.devices.virtio.DescriptorChain;
 import io.queztl.devices.virtio.VirtioDevice;
+import io.queztl.devices.virtio.VirtioFeatures;
 import io.queztl.devices.virtio.Virtqueue;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.machine.state.Snapshottable;
@@ -149,6 +150,15 @@ public final class VirtioNet extends VirtioDevice implements Snapshottable<Virti
         }
         features |= mtu ? F_MTU : 0;
         return pairs > 1 ? features | F_MQ : features;
+    }
+
+    /**
+     * With a packed ring and {@code napi_tx=0}, Linux never turns the interrupts of sent packets
+     * off ({@code event_triggered} in its {@code virtio_ring.c}). Each would wake another vCPU.
+     */
+    @Override
+    protected long withheldFeatures() {
+        return VirtioFeatures.PACKED_RING;
     }
 
     @Override
