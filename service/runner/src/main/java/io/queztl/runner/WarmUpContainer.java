@@ -8,10 +8,12 @@ import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.base.process.HostIo;
+import io.queztl.devices.net.user.UserNetworkOptions;
 import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.Log;
 import io.queztl.runner.start.BootAhead;
+import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.VmException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -41,9 +43,9 @@ final class WarmUpContainer {
      */
     static boolean run(Home home, VmSpec like, int round, BooleanSupplier over)
             throws InterruptedException {
-        try {
+        try (WarmUpClient client = new WarmUpClient()) {
             CacheFolder cache = CacheFolder.of(home);
-            VmSpec spec = sized(like, round);
+            VmSpec spec = sized(like, round, client.port());
             if (!BootAhead.isCached(home, spec)) {
                 return false;
             }
@@ -61,11 +63,14 @@ final class WarmUpContainer {
         }
     }
 
-    private static VmSpec sized(VmSpec like, int round) throws IOException {
+    private static VmSpec sized(VmSpec like, int round, int clientPort) throws IOException {
+        UserNetworkOptions network = UserNetworkOptions.DEFAULT.withHostLoopback();
+        String script = "client='%s %d'\n%s".formatted(network.gateway(), clientPort, script());
         return BusyboxImage.container(
-                        script(), Integer.toString(round), like.cpus(), like.memoryBytes())
+                        script, Integer.toString(round), like.cpus(), like.memoryBytes())
                 .toBuilder()
                 .maximum(like.maximum())
+                .devices(List.of(new NetConfig(new NetConfig.UserLink(network), null, 0, null)))
                 .build();
     }
 

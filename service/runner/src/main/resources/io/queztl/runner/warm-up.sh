@@ -1,6 +1,7 @@
-# shellcheck shell=sh disable=SC2012,SC2038
+# shellcheck shell=sh disable=SC2012,SC2038,SC2086,SC2154
 # What containers have the devices and the software CPU do, in brief (WarmUpContainer).
 # $0 is a number that chooses the first part, since a run may be stopped at any time.
+# $client has the address and the port of WarmUpClient.
 /bin/busybox --install -s /bin
 
 files() {
@@ -34,6 +35,10 @@ server() {
     wait
 }
 
+requests() {
+    timeout 120 nc $client -e cat
+}
+
 # Long computations run in native mode.
 compute() {
     bzip2 </bin/busybox | md5sum &
@@ -42,7 +47,7 @@ compute() {
 }
 
 case $(($0 % 3)) in
-    0) server && share && compute ;;
-    1) share && compute && server ;;
-    2) compute && share && server ;;
+    0) server && requests && share && compute ;;
+    1) share && compute && requests && server ;;
+    2) requests && compute && share && server ;;
 esac
