@@ -80,8 +80,9 @@ public final class BuildRoutes {
         try (BuildJob job = new BuildJob(containers, ClientLogins.of(exchange)::of)) {
             List<Instruction> file = dockerfile(exchange, job.sources());
             boolean quiet = exchange.flag("q");
+            RecentLines hidden = new RecentLines();
             try (OutputStream out = exchange.stream("application/json");
-                    OutputStream progressOut = quiet ? OutputStream.nullOutputStream() : out;
+                    OutputStream progressOut = quiet ? hidden : out;
                     Closeable _ = exchange.interruptOnDisconnect()) {
                 try {
                     BuildProgress progress = new TextProgress(progressOut);
@@ -96,6 +97,7 @@ public final class BuildRoutes {
                         JsonLines.write(out, Map.of("stream", image.id() + "\n"));
                     }
                 } catch (CommandException | DockerException | DockerfileException | IOException e) {
+                    hidden.writeTo(out);
                     JsonLines.write(out, DockerException.streamError(e));
                 }
             }
