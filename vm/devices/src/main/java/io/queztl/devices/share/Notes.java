@@ -118,7 +118,6 @@ public final class Notes {
     private final int ownerGroup;
     private final boolean provisional;
     private final boolean readOnly;
-    private @Nullable Key lastMade;
 
     Notes(
             DefaultOwner owner,
@@ -346,7 +345,7 @@ public final class Notes {
         if (other && attributeOf(before) == null) {
             throw new ShareException(EPERM);
         }
-        if (mode != null && !wasJustMadeWith(before, mode & HOST_MODE)) {
+        if (mode != null) {
             target.mode(mode & HOST_MODE);
         }
         boolean chown = newUser != null || newGroup != null;
@@ -357,14 +356,6 @@ public final class Notes {
         if (chown && mode == null && (isLink(before) || !written && !before.changedRecently())) {
             renewChangeTime(target, before);
         }
-    }
-
-    /** Archivers give a new file the mode that it has, which would cost a call of the broker. */
-    private boolean wasJustMadeWith(FileStatus s, int permissions) {
-        return s.mode() == (FileStatus.REGULAR | permissions)
-                && ours(s)
-                && s.changedRecently()
-                && Key.of(s).equals(lastMade);
     }
 
     /** Sets the access time to what it is, which every type of file allows. */
@@ -431,8 +422,7 @@ public final class Notes {
     public void made(Inode inode, FileStatus s, int maker, int makerGroup, int mode, long device) {
         int by = maker == -1 ? owner : maker;
         Note note = new Note(by, makerGroup, mode, device);
-        lastMade = Key.of(s);
-        inMemory.remove(lastMade);
+        inMemory.remove(Key.of(s));
         // A link's directory may still have the owner of one that the host has deleted.
         boolean written = (isLink(s) || !isPlain(s, note)) && put(inode, s, note);
         NoteCache.Entry cached = cache.add(s, false);
