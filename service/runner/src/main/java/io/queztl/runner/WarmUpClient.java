@@ -13,7 +13,7 @@ import java.nio.channels.SocketChannel;
 
 /**
  * Sends a {@link WarmUpContainer} one request after another, as a test suite does, and reads their
- * echoes. The guest opens the connection, so that no other process can reach it.
+ * echoes. The guest opens the connection, so that it publishes no port.
  */
 final class WarmUpClient implements Closeable {
     private static final int REQUESTS = 3000;
@@ -58,7 +58,7 @@ final class WarmUpClient implements Closeable {
             }
             Log.debugf(WarmUpClient.class, "the guest has answered %d requests", REQUESTS);
         } catch (IOException e) {
-            // The round was stopped, or the guest's script reports the failure.
+            Log.debug(WarmUpClient.class, "the requests to the guest", e);
         }
     }
 
