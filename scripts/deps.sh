@@ -5,7 +5,8 @@
 #   --docs    for './dev docs'
 #   --first   for './dev test', with those of --docs, because later tests reuse its package
 #   --rest    for './dev test --rest', with those of --first
-#   --all     every group
+#   --soak    for './dev soak', with those of --rest and the packages of the long tests
+#   --all     every group, and Bochs, which takes minutes to compile
 #
 # The default is what CI needs: --check --rest.
 set -euo pipefail
@@ -123,9 +124,10 @@ for option; do
         --docs) groups+='docs ' ;;
         --first) groups+='docs first ' ;;
         --rest) groups+='docs first rest ' ;;
-        --all) groups+='check docs first rest long ' ;;
+        --soak) groups+='docs first rest long ' ;;
+        --all) groups+='check docs first rest long bochs ' ;;
         *)
-            echo "dev: unknown option '$option': expected --check, --docs, --first, --rest or --all." >&2
+            echo "dev: unknown option '$option': expected --check, --docs, --first, --rest, --soak or --all." >&2
             exit 2
             ;;
     esac
@@ -250,6 +252,6 @@ if [[ $groups == *' rest '* ]] && ! unpack_promtool; then
     echo "dev: cannot download promtool (see target/prometheus/log); run 'apt-get update'." >&2
     exit 1
 fi
-if [[ $groups == *' long '* ]]; then
+if [[ $groups == *' bochs '* ]]; then
     scripts/bochs.sh >/dev/null
 fi

@@ -139,6 +139,7 @@ while [ $# -gt 0 ]; do
 done
 
 packages=--$set
+[ "$only" != soak ] || packages=--soak
 modules=()
 budget=
 # JUnit's tag expressions for the unit tests, the end-to-end tests, and their repetition with Debian 13.
