@@ -31,6 +31,7 @@ import org.awaitility.core.ConditionTimeoutException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 /**
  * PostgreSQL confirms transactions to a client on another host while hosts fail, and none may be
@@ -38,6 +39,7 @@ import org.junit.jupiter.api.Test;
  */
 @Soak
 @Tag("leases")
+@Timeout(value = 6, unit = TimeUnit.HOURS)
 class DatabaseChaosTest {
     private static final String VM = "db";
     private static final int FAILOVERS = Integer.getInteger("queztl.test.failovers", 200);

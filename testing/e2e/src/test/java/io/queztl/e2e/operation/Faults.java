@@ -200,7 +200,8 @@ final class Faults {
         @Override
         public void run(Session session) throws InterruptedException {
             if (!session.site.isWhole()
-                    && session.model.existing().stream().anyMatch(vm -> vm.kind == Vm.Kind.HA)) {
+                    && session.model.existing().stream()
+                            .anyMatch(vm -> vm.kind != null && vm.kind.failsOver())) {
                 Thread.sleep(Duration.ofSeconds(seconds));
                 session.outcomes.add("waited");
             }

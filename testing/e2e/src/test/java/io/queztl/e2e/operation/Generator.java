@@ -9,6 +9,8 @@ import io.queztl.e2e.operation.BackupSteps.Recover;
 import io.queztl.e2e.operation.BackupSteps.Restore;
 import io.queztl.e2e.operation.BackupSteps.RestoreVolume;
 import io.queztl.e2e.operation.BackupSteps.Verify;
+import io.queztl.e2e.operation.FailoverSteps.Flush;
+import io.queztl.e2e.operation.FailoverSteps.LoseHost;
 import io.queztl.e2e.operation.Faults.BadRead;
 import io.queztl.e2e.operation.Faults.FullDisk;
 import io.queztl.e2e.operation.Faults.FullPlace;
@@ -64,6 +66,9 @@ final class Generator {
     /** Whether it has rollbacks, second schedules, and names that pass from VM to VM at once. */
     private final boolean identities;
 
+    /** Whether a guest with {@code --ha} flushes data, and loses its host. */
+    private final boolean failovers;
+
     private final List<Place> places = new ArrayList<>(List.of(Place.values()));
 
     /** Each as often as its weight. */
@@ -78,6 +83,7 @@ final class Generator {
         random = new SplittableRandom(seed);
         hosts = seed % 4 == 0 ? 3 : 1;
         identities = Math.floorMod(seed, 5) < 2;
+        failovers = seed % 8 == 0;
         linux = chance(12);
         Collections.shuffle(places, random);
         places.subList(1 + random.nextInt(2), places.size()).clear();
@@ -86,7 +92,10 @@ final class Generator {
         chooseFaults();
     }
 
-    /** Returns the scenario of a seed. One that is divisible by four has a cluster. */
+    /**
+     * Returns the scenario of a seed. One that is divisible by four has a cluster, and by eight
+     * also failovers of data.
+     */
     static Scenario generate(long seed) {
         Generator generator = new Generator(seed);
         generator.generate();
@@ -118,6 +127,7 @@ final class Generator {
         if (hosts > 1) {
             commands.addAll(Collections.nCopies(2, () -> new Migrate(vm(), host())));
             maybe(commands, 1, () -> new Drain(host()));
+            commands.addAll(Collections.nCopies(failovers ? 6 : 0, () -> new Flush(guess.durable)));
         }
     }
 
@@ -183,6 +193,10 @@ final class Generator {
                 faulty = false;
                 continue;
             }
+            if (failovers && !faulty && chance(guess.durable.isEmpty() ? 30 : 15)) {
+                flushAndLoseHost();
+                faulty = true;
+            }
             if (identities && !guess.vms.isEmpty() && chance(6)) {
                 reuseName();
             }
@@ -212,6 +226,15 @@ final class Generator {
         }
     }
 
+    /** Lets a guest flush, perhaps while it migrates, and then takes its host away. */
+    private void flushAndLoseHost() {
+        String vm = guess.durable.isEmpty() ? freeName() : guess.durable;
+        add(List.of(new Create(vm, Vm.Kind.DURABLE, true, "", false)));
+        add(List.of(new Start(vm)));
+        add(chance(30) ? List.of(new Flush(vm), new Migrate(vm, host())) : List.of(new Flush(vm)));
+        add(List.of(new LoseHost(vm, chance(60))));
+    }
+
     /** Gives a VM another name, and a new VM its first one. */
     private void reuseName() {
         String vm = guess.vms.contains(guess.saved) ? guess.saved : vm();
@@ -232,6 +255,13 @@ final class Generator {
                         || other instanceof Verify;
         return switch (step) {
             case Await _, Skip _ -> false;
+            // Without its majority, a flush rightly waits.
+            case Flush _ ->
+                    other instanceof BackUp
+                            || other instanceof Migrate
+                            || other instanceof KillDaemon
+                            || other instanceof HostOff
+                            || other instanceof PowerCut;
             case Write _ -> other instanceof BackUp;
             case Schedule _, Unschedule _, Protect _, Recover _ -> leavesVms;
             case Restore _ ->

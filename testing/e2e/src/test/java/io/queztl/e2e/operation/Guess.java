@@ -34,14 +34,23 @@ final class Guess {
     /** The name under which the newest snapshot was taken; empty if there is none. */
     String saved = "";
 
+    /** The name of the newest {@link Vm.Kind#DURABLE} VM; empty if there is none. */
+    String durable = "";
+
     boolean schedule;
 
     /** Assumes that a step succeeds. */
     void after(Step step) {
         switch (step) {
-            case Create create -> add(vms, create.vm());
+            case Create create -> {
+                if (create.kind() == Vm.Kind.DURABLE && !vms.contains(create.vm())) {
+                    durable = create.vm();
+                }
+                add(vms, create.vm());
+            }
             case Remove(String vm) -> remove(vm);
             case Rename(String vm, String to) when !vms.contains(to) -> {
+                durable = durable.equals(vm) ? to : durable;
                 remove(vm);
                 add(vms, to);
             }
@@ -74,6 +83,7 @@ final class Guess {
     private void remove(String vm) {
         vms.remove(vm);
         running.remove(vm);
+        durable = durable.equals(vm) ? "" : durable;
     }
 
     private static void add(List<String> names, String name) {

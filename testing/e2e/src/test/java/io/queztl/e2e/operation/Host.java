@@ -98,6 +98,11 @@ final class Host {
         return on && plugged && (clockError.isZero() || !site.isCluster());
     }
 
+    /** Returns whether it has no fault. */
+    boolean isWell() {
+        return isReachable() && !disk.isFull();
+    }
+
     void plug(boolean in) throws IOException, InterruptedException {
         if (plugged != in) {
             site.shell("ip link set %s %s", name, in ? "master hub" : "nomaster");

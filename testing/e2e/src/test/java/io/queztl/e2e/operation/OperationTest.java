@@ -3,6 +3,7 @@ package io.queztl.e2e.operation;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.e2e.support.AtOnce;
+import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Soak;
 import io.queztl.testkit.random.Seeds;
 import java.time.Duration;
@@ -41,6 +42,20 @@ class OperationTest {
                             .map(step -> Map.<Integer, Step>entry(1, step))
                             .toList());
 
+    /** A guest flushes between two checkpoints, and its host loses power. */
+    static final Scenario LOST_HOST =
+            Scenario.of(
+                    3,
+                    Stream.of(
+                                    new VmSteps.Create("db", Vm.Kind.DURABLE, true, "", false),
+                                    new VmSteps.Start("db"),
+                                    new FailoverSteps.AwaitCheckpoint("db"),
+                                    new FailoverSteps.Flush("db"),
+                                    new FailoverSteps.LoseHost("db", true),
+                                    new Faults.Mend())
+                            .map(step -> Map.<Integer, Step>entry(1, step))
+                            .toList());
+
     @BeforeAll
     static void requireSite() {
         Site.require();
@@ -65,11 +80,21 @@ class OperationTest {
 
     @Test
     void reusedName_takesNothingOfItsFormerVm() throws Exception {
+        assertNoViolation(REUSED_NAME);
+    }
+
+    @Test
+    @LongTest
+    void lostHost_takesNoFlushedData() throws Exception {
+        assertNoViolation(LOST_HOST);
+    }
+
+    private static void assertNoViolation(Scenario scenario) throws Exception {
         Search search = Search.ofCheckout();
         Outcome outcome =
-                Driver.run(REUSED_NAME, _ -> search.launcher(), search.patience(), _ -> true);
+                Driver.run(scenario, _ -> search.launcher(), search.patience(), _ -> true);
         assertThat(outcome.findings()).as(outcome.logs()).isEmpty();
-        assertThat(outcome.performed()).hasSameSizeAs(REUSED_NAME.actions());
+        assertThat(outcome.performed()).hasSameSizeAs(scenario.actions());
     }
 
     /** Runs one seed after another. */

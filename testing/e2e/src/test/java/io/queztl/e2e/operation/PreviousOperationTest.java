@@ -77,6 +77,19 @@ class PreviousOperationTest {
                         Rule.WRONG_VM, Rule.SCHEDULE_LOST, Rule.BACKUP_LOST, Rule.RESTORED_RUNNING);
     }
 
+    @Test
+    void previousRelease_losesFlushedDataInAFailover_whichTheModelFinds() throws Exception {
+        Site.require();
+        Launcher previous = previous();
+        Outcome outcome =
+                Driver.run(
+                        OperationTest.LOST_HOST,
+                        _ -> previous,
+                        Search.ofCheckout().patience(),
+                        _ -> false);
+        assertThat(outcome.findings()).containsOnlyKeys(Rule.DATA_LOST);
+    }
+
     private static Launcher previous() throws Exception {
         Path checkout = PreviousRelease.checkout();
         return new Launcher(checkout.resolve("queztl"), checkout + "/target/test-aot");

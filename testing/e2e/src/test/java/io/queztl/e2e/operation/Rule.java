@@ -36,6 +36,8 @@ enum Rule {
     SCHEDULE_STUCK,
     /** A task is "done" although it has left something, or has no warning of that. */
     TASK_UNTRUE,
+    /** A protected VM does not start elsewhere when its host is the only one to fail. */
+    NO_FAILOVER,
     RUNS_TWICE,
     /** A request has succeeded that needs a higher role. */
     RIGHTS,

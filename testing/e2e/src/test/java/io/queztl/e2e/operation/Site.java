@@ -163,7 +163,7 @@ final class Site implements AutoCloseable {
 
     /** Returns whether no fault is left on a host. */
     boolean isCalm() {
-        return isWhole() && hosts.stream().noneMatch(host -> host.disk.isFull());
+        return hosts.stream().allMatch(Host::isWell);
     }
 
     /**

@@ -45,7 +45,17 @@ final class Vm {
         /** The same with {@code --ha}, and without volumes. */
         HA,
         /** The stock guest, which writes its volumes itself, and which operators may use. */
-        LINUX
+        LINUX,
+        /** The stock guest with {@code --ha} and a disk volume, which only its guest writes. */
+        DURABLE;
+
+        boolean isLinux() {
+            return this == LINUX || this == DURABLE;
+        }
+
+        boolean failsOver() {
+            return this == HA || this == DURABLE;
+        }
     }
 
     enum Fate {

@@ -119,32 +119,17 @@ final class VmSteps {
             boolean inGuest = vm.kind == Vm.Kind.LINUX && vm.isRunning();
             // A migration would not notice a write of the host.
             if (!session.calm
+                    || vm.kind == Vm.Kind.DURABLE
                     || !(vm.isStopped() || vm.isRunning())
                     || !session.observer.isSettled()) {
                 return;
             }
             for (Map.Entry<String, Vm.Mount> mount : vm.mounts.entrySet()) {
                 Volume volume = mount.getValue().volume();
-                int value = session.model.number();
                 if (inGuest) {
-                    volume.writing(value);
-                    List<String> script =
-                            List.of(
-                                    "sh",
-                                    "-c",
-                                    VolumeData.script(mount.getKey(), volume.disk, value));
-                    Reply reply =
-                            session.ask(
-                                    vm.role(),
-                                    "POST",
-                                    vm.path() + "/exec",
-                                    Map.of("command", script));
-                    if (reply.ok() && reply.text("status").equals("0")) {
-                        volume.written(value, Instant.now());
-                    } else {
-                        session.outcomes.add(reply.text("errors").strip());
-                    }
+                    VolumeData.writeInGuest(session, vm, mount.getKey(), volume);
                 } else if (vm.isStopped() || !volume.disk) {
+                    int value = session.model.number();
                     volume.writing(value);
                     VolumeData.write(session.site.host(vm.node), volume.name, volume.disk, value);
                     volume.written(value, Instant.now());

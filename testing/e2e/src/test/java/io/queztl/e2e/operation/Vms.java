@@ -53,7 +53,7 @@ final class Vms {
         if (session.site.isCluster()) {
             body.put("node", host.name);
         }
-        if (kind == Vm.Kind.LINUX) {
+        if (kind.isLinux()) {
             body.put("memory", "128M");
             body.put(
                     "volumes",
@@ -63,17 +63,17 @@ final class Vms {
         } else {
             body.put("spec", tiny(session.site, host, volumes, port));
         }
-        if (kind == Vm.Kind.HA) {
+        if (kind.failsOver()) {
             body.put("placement", Map.of("ha", "on"));
         }
-        Role needed = kind == Vm.Kind.LINUX ? Role.OPERATOR : Role.ADMIN;
+        Role needed = kind.isLinux() ? Role.OPERATOR : Role.ADMIN;
         // A definition with files of a host must be given to that host.
         Reply reply = session.ask(host, needed, "POST", "/v1/vms", body);
         if (reply.ok()) {
             Vm vm = session.model.add(reply.body(), kind);
             vm.original = true;
             vm.reserved = needed == Role.ADMIN;
-            vm.port = kind == Vm.Kind.LINUX ? 0 : port;
+            vm.port = kind.isLinux() ? 0 : port;
             volumes.forEach((tag, volume) -> vm.mounts.put(tag, new Vm.Mount(volume, Instant.MIN)));
         }
     }

@@ -8,7 +8,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.time.Instant;
 import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
 
 /**
  * A value of a {@link Volume} as bytes: its number on many lines. They are in a file of a folder,
@@ -60,8 +63,22 @@ final class VolumeData {
         }
     }
 
-    /** Returns a script with which a Linux guest does the same. */
-    static String script(String tag, boolean disk, long value) {
+    /** Lets a Linux guest write a new value durably, and records what its reply promises. */
+    static void writeInGuest(Session session, Vm vm, String tag, Volume volume)
+            throws IOException, InterruptedException {
+        int value = session.model.number();
+        volume.writing(value);
+        Object body = Map.of("command", List.of("sh", "-c", script(tag, volume.disk, value)));
+        Reply reply = session.ask(vm.role(), "POST", vm.path() + "/exec", body);
+        if (reply.ok() && reply.text("status").equals("0")) {
+            volume.written(value, Instant.now());
+            session.outcomes.add(volume.name + " = " + value);
+        } else {
+            session.outcomes.add(reply.text("errors").strip());
+        }
+    }
+
+    private static String script(String tag, boolean disk, long value) {
         return disk
                 ? ("disk=$(grep ' /%s ' /proc/mounts) && yes %d | head -c %d"
                                 + " | dd of=${disk%%%% *} conv=fsync")
