@@ -45,11 +45,16 @@ final class Appends {
     }
 
     private final Share share;
+    private final Runnable beforeWrite;
     private final Map<Writer, Append> pending = new HashMap<>();
     private long collected;
 
-    Appends(Share share) {
+    /**
+     * @param beforeWrite runs before each system call that writes
+     */
+    Appends(Share share, Runnable beforeWrite) {
         this.share = share;
+        this.beforeWrite = beforeWrite;
     }
 
     /** A thread of the guest is about to append some bytes. */
@@ -151,6 +156,7 @@ final class Appends {
             }
             for (long done = 0; done < data.bytes(); ) {
                 ScatterList rest = data.slice(done, data.bytes() - done);
+                beforeWrite.run();
                 long bytes =
                         file.data()
                                 .write(

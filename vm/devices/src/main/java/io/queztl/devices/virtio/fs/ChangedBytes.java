@@ -33,17 +33,23 @@ final class ChangedBytes {
         after = new byte[capacity];
     }
 
-    /** Writes the changes in a part of the arrays, whose first byte is at an offset in the file. */
-    void write(HostFile file, long offset, int start, int end) {
+    /**
+     * Writes the changes in a part of the arrays, whose first byte is at an offset in the file.
+     *
+     * @param beforeWrite runs before each system call that writes
+     */
+    void write(HostFile file, long offset, int start, int end, Runnable beforeWrite) {
         int at = start;
         for (int runs = 0; (at = nextChanged(at, end)) < end; runs++) {
             if (runs == FEW_RUNS && store(file, offset, at, end)) {
                 // Stores raise no inotify event, so one byte is written again.
+                beforeWrite.run();
                 file.writeCopy(offset + at, MemorySegment.ofArray(after).asSlice(at, 1));
                 return;
             }
             for (int runEnd = nextUnchanged(at, end); at < runEnd; ) {
                 MemorySegment run = MemorySegment.ofArray(after).asSlice(at, runEnd - at);
+                beforeWrite.run();
                 at += (int) file.writeCopy(offset + at, run);
             }
         }

@@ -266,10 +266,17 @@ final class FolderWatch implements AutoCloseable {
         }
     }
 
-    /** See {@link OwnChange#expectOneWrite}; it follows {@link #expect}. */
-    synchronized void expectOneWrite() {
+    /** See {@link OwnChange#countWrites}; it follows {@link #expect}. */
+    synchronized void countWrites() {
         if (changing) {
-            own.expectOneWrite();
+            own.countWrites();
+        }
+    }
+
+    /** See {@link OwnChange#expectWrite}. */
+    synchronized void expectWrite() {
+        if (changing) {
+            own.expectWrite();
         }
     }
 

@@ -61,8 +61,11 @@ final class FuseAttributes {
         s.share.checkWritable();
         try (Entry entry = s.find(node)) {
             // Linux reports a modification time that is set alone as a write.
-            boolean modifies = (which & (SET_SIZE | SET_MODIFIED)) != 0;
-            s.expect(node, Inotify.ATTRIB | (modifies ? Inotify.MODIFY : 0));
+            boolean timeAlone = (which & (SET_ACCESSED | SET_MODIFIED)) == SET_MODIFIED;
+            s.expect(node, Inotify.ATTRIB);
+            if ((which & SET_SIZE) != 0 || timeAlone) {
+                s.expectWrites(node);
+            }
             if (s.nodes.type(node) != FileStatus.SYMBOLIC_LINK) {
                 s.unsynced.add(node);
             } else if (!s.tree.isRemoved(node)) {
@@ -79,7 +82,11 @@ final class FuseAttributes {
                         (which & SET_BY_HANDLE) != 0
                                 ? () -> s.handles.get(handle).file().size(size)
                                 : () -> s.share.change(entry, () -> entry.size(size));
+                s.cache.watch.expectWrite();
                 s.mappings.twins.zero(node, size, Long.MAX_VALUE, resize);
+            }
+            if (timeAlone) {
+                s.cache.watch.expectWrite();
             }
             if ((which & (SET_ACCESSED | SET_MODIFIED)) != 0) {
                 entry.times(times);

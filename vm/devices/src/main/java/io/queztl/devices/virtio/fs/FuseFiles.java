@@ -185,7 +185,7 @@ final class FuseFiles {
             throw new ShareException(EINVAL);
         }
         OpenFile file = handle.file();
-        s.expect(handle.node, Inotify.MODIFY);
+        s.expectWrites(handle.node);
         if ((flags & WRITE_KILL_SET_ID) != 0) {
             s.expect(handle.node, Inotify.ATTRIB);
             s.share.notes().clearSetId(file);
@@ -210,9 +210,7 @@ final class FuseFiles {
         } else if (announced) {
             complete = s.appends.add(handle, r.thread, list);
         } else if (written > 0) {
-            if (!append) {
-                s.cache.beforeOneWrite(handle.node);
-            }
+            s.cache.watch.expectWrite();
             written =
                     file.data()
                             .write(
@@ -311,7 +309,9 @@ final class FuseFiles {
         long offset = r.u64();
         long bytes = r.u64();
         s.share.checkWritable();
-        s.expect(handle.node, Inotify.MODIFY | Inotify.ATTRIB);
+        s.expect(handle.node, Inotify.ATTRIB);
+        s.expectWrites(handle.node);
+        s.cache.watch.expectWrite();
         s.openFiles.resized(handle.node);
         int mode = r.u32();
         Runnable allocate = () -> FolderCalls.allocate(handle.file(), mode, offset, bytes);

@@ -60,7 +60,7 @@ final class FuseSession {
         delegations = new Delegations(watch, outdated, gate);
         openFiles = new OpenFiles(share, nodes, watch, outdated);
         mappings = new Mappings(share, memory, nodes, watch);
-        appends = new Appends(share);
+        appends = new Appends(share, watch::expectWrite);
     }
 
     /** Whether guest and device have agreed on a flag of INIT. */
@@ -86,6 +86,15 @@ final class FuseSession {
         } else if (!tree.name(node).isEmpty()) {
             cache.watch.expect(OwnChange.ANYWHERE, tree.name(node), kinds);
         }
+    }
+
+    /**
+     * The request is about to change a file's data. It announces each system call that does so with
+     * {@link FolderWatch#expectWrite}.
+     */
+    void expectWrites(int node) {
+        expect(node, Inotify.MODIFY);
+        cache.countWrites(node);
     }
 
     /** The request may change the owners that a directory has of its symbolic links. */

@@ -144,17 +144,18 @@ final class GuestCache {
     }
 
     /**
-     * The request writes to a file with one system call. Another process's write at the same moment
-     * shows only if the file's directory is watched, too; no process opens a file that has none.
+     * The request calls {@link FolderWatch#expectWrite} for each write to a file. Another process's
+     * write at the same moment shows only if the file's directory is watched, too; no process opens
+     * a file that has none.
      */
-    void beforeOneWrite(int node) {
+    void countWrites(int node) {
         if (!nodes.tree.isRemoved(node) && watch.hasOpened(nodes.id(node))) {
             int directory = nodes.tree.parent(node);
             int id = nodes.id(directory);
             if (id != 0 && !watch.has(id) && share.folder().onlyName() == null) {
                 watchAtPath(directory);
             }
-            watch.expectOneWrite();
+            watch.countWrites();
         }
     }
 

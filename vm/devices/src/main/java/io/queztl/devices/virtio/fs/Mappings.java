@@ -43,7 +43,7 @@ final class Mappings {
      */
     private record Written(int id, long place) {}
 
-    final Twins twins = new Twins(this::readable, Twins.MOST);
+    final Twins twins;
 
     private final Share share;
     private final GuestMemory memory;
@@ -67,6 +67,7 @@ final class Mappings {
         this.memory = memory;
         this.nodes = nodes;
         this.watch = watch;
+        twins = new Twins(this::readable, Twins.MOST, watch::expectWrite);
         versions = new DataVersions(share);
     }
 

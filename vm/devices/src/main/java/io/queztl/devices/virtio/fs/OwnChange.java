@@ -31,7 +31,8 @@ final class OwnChange {
 
     private final List<Expected> expected = new ArrayList<>();
     private final List<Claimed> claimed = new ArrayList<>();
-    private boolean oneWrite;
+    private boolean counting;
+    private int ownWrites;
 
     /**
      * Adds events that the request is about to cause.
@@ -43,9 +44,14 @@ final class OwnChange {
         expected.add(new Expected(id, name, kinds));
     }
 
-    /** The request writes with one system call, so any further write is another process's. */
-    void expectOneWrite() {
-        oneWrite = true;
+    /** The request announces each of its writes, so any further one is another process's. */
+    void countWrites() {
+        counting = true;
+    }
+
+    /** The request is about to make a system call that inotify reports as a write. */
+    void expectWrite() {
+        ownWrites++;
     }
 
     /** Returns whether an event is taken for the request's own. */
@@ -77,7 +83,7 @@ final class OwnChange {
      * Whether writes were to be counted, but the directory's event that separates them is missing.
      */
     boolean isUncounted() {
-        return oneWrite && writes(true) == 0;
+        return counting && writes(true) == 0;
     }
 
     private int writes(boolean named) {
@@ -93,11 +99,12 @@ final class OwnChange {
      * failed or there are too many.
      */
     void end(boolean succeeded, ObjIntConsumer<Inotify.Event> others) {
-        if (!succeeded || oneWrite && Math.max(writes(true), writes(false)) > 1) {
+        if (!succeeded || counting && Math.max(writes(true), writes(false)) > ownWrites) {
             claimed.forEach(each -> others.accept(each.event, each.id));
         }
         claimed.clear();
         expected.clear();
-        oneWrite = false;
+        counting = false;
+        ownWrites = 0;
     }
 }

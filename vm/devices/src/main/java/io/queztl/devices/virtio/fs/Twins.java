@@ -41,6 +41,7 @@ final class Twins {
     private final List<byte[]> spare = new ArrayList<>();
     private final PageSums sums = new PageSums();
     private final IntFunction<HostFile> files;
+    private final Runnable beforeWrite;
     private final MemorySegment buffer = Arena.ofAuto().allocate(PAGE);
     private ChangedBytes changes = new ChangedBytes(0);
     private final int limit;
@@ -49,8 +50,10 @@ final class Twins {
     /**
      * @param files returns the readable file of a node that has twins
      * @param limit the most twins
+     * @param beforeWrite runs before each system call that writes
      */
-    Twins(IntFunction<HostFile> files, int limit) {
+    Twins(IntFunction<HostFile> files, int limit, Runnable beforeWrite) {
+        this.beforeWrite = beforeWrite;
         this.limit = limit;
         this.files = files;
     }
@@ -231,7 +234,8 @@ final class Twins {
                 complete = false;
             }
         }
-        changes.write(host, first, start, Math.clamp(host.length() - first, start, end));
+        changes.write(
+                host, first, start, Math.clamp(host.length() - first, start, end), beforeWrite);
         if (end >= BULK_BYTES && sums.hasAny(node)) {
             keepSums(node, first, end);
         } else {

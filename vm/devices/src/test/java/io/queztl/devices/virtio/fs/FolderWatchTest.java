@@ -17,6 +17,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What the host changes during a request of the guest is not taken for the guest's change. */
 class FolderWatchTest {
@@ -69,8 +71,12 @@ class FolderWatchTest {
                         event(OUT, Inotify.DELETE));
     }
 
-    /** Serves a request for one write, during which the open file is written several times. */
     private boolean isOutdatedAfter(int writes) throws Exception {
+        return isOutdatedAfter(1, writes);
+    }
+
+    /** Serves a request with writes of its own, during which the open file gets a number in all. */
+    private boolean isOutdatedAfter(int own, int writes) throws Exception {
         try (HostFolder opened = FuseFixture.open(folder.resolve(Integer.toString(OUT)));
                 Entry entry = opened.find("index.js");
                 OutputStream out = Files.newOutputStream(file(OUT), WRITE)) {
@@ -79,7 +85,10 @@ class FolderWatchTest {
             outdated.remove(FILE);
             watch.expect(FILE, "", Inotify.MODIFY);
             watch.expect(OUT, "index.js", Inotify.MODIFY);
-            watch.expectOneWrite();
+            watch.countWrites();
+            for (int i = 0; i < own; i++) {
+                watch.expectWrite();
+            }
             for (int i = 0; i < writes; i++) {
                 out.write(i);
             }
@@ -93,6 +102,13 @@ class FolderWatchTest {
         assertThat(isOutdatedAfter(1)).isFalse();
         assertThat(isOutdatedAfter(2)).isTrue();
         assertThat(isOutdatedAfter(1)).isTrue();
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 3})
+    void requestWithSeveralWritesOrNone_isToldFromOneMore(int own) throws Exception {
+        assertThat(isOutdatedAfter(own, own)).isFalse();
+        assertThat(isOutdatedAfter(own, own + 1)).isTrue();
     }
 
     @Test

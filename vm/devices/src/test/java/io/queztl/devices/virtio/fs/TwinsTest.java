@@ -33,7 +33,7 @@ class TwinsTest {
     void readAllPages() throws Exception {
         random.nextBytes(expected);
         host = HostFile.open(Files.write(folder.resolve("file"), expected).toString(), false);
-        twins = new Twins(_ -> host, 2);
+        twins = new Twins(_ -> host, 2, () -> {});
         twins.add(NODE);
         read(0, BYTES);
     }
