@@ -1,5 +1,6 @@
 package io.queztl.e2e.operation;
 
+import java.nio.ByteBuffer;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.channels.FileChannel;
@@ -15,7 +16,8 @@ import java.util.Map;
 
 /**
  * A value of a {@link Volume} as bytes: its number on many lines. They are in a file of a folder,
- * or in the first sector of a disk, which ext4 does not use. A folder also has a file that never
+ * or in the last sector of a disk, which its empty ext4 does not use. The first would share a block
+ * with the superblock, which the journal rewrites after a crash. A folder also has a file that never
  * changes, so that backups share data.
  */
 final class VolumeData {
@@ -24,6 +26,9 @@ final class VolumeData {
 
     private static final int FILE_BYTES = 40_000;
     private static final int SECTOR_BYTES = 512;
+
+    static final int DISK_BYTES = 32 << 20;
+    private static final int PLACE = DISK_BYTES - SECTOR_BYTES;
 
     private VolumeData() {}
 
@@ -40,11 +45,9 @@ final class VolumeData {
     static void write(Host host, String volume, boolean disk, long value) throws IOException {
         Path folder = folder(host, volume);
         if (disk) {
-            Files.write(
-                    folder.resolve("disk.raw"),
-                    bytes(value, true),
-                    StandardOpenOption.WRITE,
-                    StandardOpenOption.SYNC);
+            try (FileChannel file = FileChannel.open(folder.resolve("disk.raw"), StandardOpenOption.WRITE, StandardOpenOption.SYNC)) {
+                file.write(ByteBuffer.wrap(bytes(value, true)), PLACE);
+            }
             return;
         }
         if (!Files.exists(folder.resolve("constant"))) {
@@ -81,8 +84,8 @@ final class VolumeData {
     private static String script(String tag, boolean disk, long value) {
         return disk
                 ? ("disk=$(grep ' /%s ' /proc/mounts) && yes %d | head -c %d"
-                                + " | dd of=${disk%%%% *} conv=fsync")
-                        .formatted(tag, value, SECTOR_BYTES)
+                                + " | dd of=${disk%%%% *} seek=%d conv=fsync")
+                        .formatted(tag, value, SECTOR_BYTES, PLACE / SECTOR_BYTES)
                 : ("cd /%s && yes %d | head -c %d | dd of=new conv=fsync"
                                 + " && mv new value && sync .")
                         .formatted(tag, value, FILE_BYTES);
@@ -92,6 +95,7 @@ final class VolumeData {
     static long read(Host host, String volume, boolean disk) {
         Path folder = folder(host, volume);
         try (InputStream in = Files.newInputStream(folder.resolve(disk ? "disk.raw" : "value"))) {
+            in.skipNBytes(disk ? PLACE : 0);
             byte[] found = in.readNBytes(disk ? SECTOR_BYTES : 2 * FILE_BYTES);
             long value =
                     Long.parseLong(new String(found, StandardCharsets.US_ASCII).split("\n", 2)[0]);
