@@ -62,7 +62,7 @@ final class Site implements AutoCloseable {
                         .map(Path::of)
                         .allMatch(Files::isWritable),
                 "needs root, loop devices and FUSE");
-        for (String tool : List.of("curl", "gcc", "ip", "mkfs.ext4", "perl", "restic")) {
+        for (String tool : List.of("curl", "debugfs", "gcc", "ip", "mkfs.ext4", "perl", "restic")) {
             Prerequisites.require(Files.exists(Tool.find(tool)), tool + " is not installed");
         }
     }

@@ -27,7 +27,7 @@ final class Vms {
         Volume volume = new Volume("v" + value, disk, value, null);
         Map<String, Object> body =
                 disk
-                        ? Map.of("name", volume.name, "disk", true, "sizeBytes", VolumeData.DISK_BYTES)
+                        ? Map.of("name", volume.name, "disk", true, "sizeBytes", 32 << 20)
                         : Map.of("name", volume.name);
         try {
             if (!host.ask("POST", "/v1/volumes", body).ok()) {

@@ -1,5 +1,8 @@
 package io.queztl.e2e.operation;
 
+import io.queztl.e2e.support.Tool;
+import java.io.InterruptedIOException;
+import java.nio.file.NoSuchFileException;
 import java.nio.ByteBuffer;
 import java.io.IOException;
 import java.io.InputStream;
@@ -15,10 +18,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A value of a {@link Volume} as bytes: its number on many lines. They are in a file of a folder,
- * or in the last sector of a disk, which its empty ext4 does not use. The first would share a block
- * with the superblock, which the journal rewrites after a crash. A folder also has a file that never
- * changes, so that backups share data.
+ * A value of a {@link Volume} as bytes: its number on many lines, in the file {@code value}. On a
+ * disk that has one sector, and is overwritten in place, so the host needs no mount. A folder also
+ * has a file that never changes, so that backups share data.
  */
 final class VolumeData {
     /** What {@link #read} returns for data that is missing, or that no write has made. */
@@ -27,8 +29,7 @@ final class VolumeData {
     private static final int FILE_BYTES = 40_000;
     private static final int SECTOR_BYTES = 512;
 
-    static final int DISK_BYTES = 32 << 20;
-    private static final int PLACE = DISK_BYTES - SECTOR_BYTES;
+    private static final int BLOCK_BYTES = 4096;
 
     private VolumeData() {}
 
@@ -45,15 +46,43 @@ final class VolumeData {
     static void write(Host host, String volume, boolean disk, long value) throws IOException {
         Path folder = folder(host, volume);
         if (disk) {
-            try (FileChannel file = FileChannel.open(folder.resolve("disk.raw"), StandardOpenOption.WRITE, StandardOpenOption.SYNC)) {
-                file.write(ByteBuffer.wrap(bytes(value, true)), PLACE);
-            }
+            overwrite(folder.resolve("disk.raw"), bytes(value, true));
             return;
         }
         if (!Files.exists(folder.resolve("constant"))) {
             replace(folder.resolve("constant"), bytes(0, false));
         }
         replace(folder.resolve("value"), bytes(value, false));
+    }
+
+    private static void overwrite(Path disk, byte[] bytes) throws IOException {
+        if (debugfs(disk, "-c", "bmap value 0").isEmpty()) {
+            Path source = Files.write(Files.createTempFile("value", ""), bytes);
+            debugfs(disk, "-w", "write " + source + " value");
+            Files.delete(source);
+        }
+        try (FileChannel file = FileChannel.open(disk, StandardOpenOption.WRITE)) {
+            file.write(ByteBuffer.wrap(bytes), place(disk));
+            file.force(true);
+        }
+    }
+
+    /** Returns where a disk has the content of the file. */
+    private static long place(Path disk) throws IOException {
+        String block = debugfs(disk, "-c", "bmap value 0");
+        if (!block.matches("[1-9]\\d*")) {
+            throw new NoSuchFileException(disk + "/value");
+        }
+        return Long.parseLong(block) * BLOCK_BYTES;
+    }
+
+    private static String debugfs(Path disk, String mode, String request) throws IOException {
+        ProcessBuilder command = new ProcessBuilder("debugfs", mode, "-R", request, disk.toString());
+        try {
+            return Tool.result(command).out().strip();
+        } catch (InterruptedException e) {
+            throw new InterruptedIOException();
+        }
     }
 
     private static void replace(Path file, byte[] bytes) throws IOException {
@@ -83,9 +112,7 @@ final class VolumeData {
 
     private static String script(String tag, boolean disk, long value) {
         return disk
-                ? ("disk=$(grep ' /%s ' /proc/mounts) && yes %d | head -c %d"
-                                + " | dd of=${disk%%%% *} seek=%d conv=fsync")
-                        .formatted(tag, value, SECTOR_BYTES, PLACE / SECTOR_BYTES)
+                ? "yes %d | head -c %d | dd of=/%s/value conv=notrunc,fsync".formatted(value, SECTOR_BYTES, tag)
                 : ("cd /%s && yes %d | head -c %d | dd of=new conv=fsync"
                                 + " && mv new value && sync .")
                         .formatted(tag, value, FILE_BYTES);
@@ -95,7 +122,7 @@ final class VolumeData {
     static long read(Host host, String volume, boolean disk) {
         Path folder = folder(host, volume);
         try (InputStream in = Files.newInputStream(folder.resolve(disk ? "disk.raw" : "value"))) {
-            in.skipNBytes(disk ? PLACE : 0);
+            in.skipNBytes(disk ? place(folder.resolve("disk.raw")) : 0);
             byte[] found = in.readNBytes(disk ? SECTOR_BYTES : 2 * FILE_BYTES);
             long value =
                     Long.parseLong(new String(found, StandardCharsets.US_ASCII).split("\n", 2)[0]);
