@@ -17,6 +17,8 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -44,7 +46,8 @@ final class VolumeDirectory implements ClusterPart {
     // Only the thread of reconcile uses these.
     private long index = -1;
     private long asked = System.nanoTime() - IDLE.toNanos();
-    private Set<String> reported = Set.of();
+    private final Map<String, Long> twiceSince = new HashMap<>();
+    private final Set<String> reported = new HashSet<>();
 
     /** The content of the file: the names of each member's volumes. */
     public record Known(Map<String, List<String>> nodes) {}
@@ -192,8 +195,15 @@ final class VolumeDirectory implements ClusterPart {
                                 .formatted(other.node(), other.name()));
             }
         }
-        twice.stream().filter(line -> !reported.contains(line)).forEach(cluster.log());
-        reported = twice;
+        twiceSince.keySet().retainAll(twice);
+        reported.retainAll(twice);
+        for (String line : twice) {
+            // After a migration or a failover, the old copy exists for a moment.
+            long since = twiceSince.computeIfAbsent(line, _ -> asked);
+            if (asked - since >= IDLE.toNanos() && reported.add(line)) {
+                cluster.log().accept(line);
+            }
+        }
     }
 
     @Override
