@@ -155,13 +155,7 @@ class DatabaseChaosTest {
                             .redirectOutput(hosts.shared("migrate.log").toFile())
                             .start();
             Process started = migration;
-            until(
-                    "the migration",
-                    () ->
-                            !started.isAlive()
-                                    || VmStore.of(hosts.home(other)).find(VM) instanceof StoredVm vm
-                                            && vm.running()
-                                            && (fault != Fault.HAND_OVER || vm.isHere()));
+            until("the migration", () -> !started.isAlive() || hasReached(other, fault));
         }
         long end =
                 System.nanoTime()
@@ -169,10 +163,12 @@ class DatabaseChaosTest {
                                 random.nextInt(
                                         fault == Fault.HAND_OVER
                                                 ? 200
-                                                : migration == null ? 1000 : 8000));
+                                                : migration == null ? 1000 : 4000));
         until("the time of the fault", () -> System.nanoTime() - end > 0);
 
         failed = fault == Fault.TARGET_OF_A_MIGRATION || fault == Fault.HAND_OVER ? other : host;
+        boolean transferring =
+                migration != null && migration.isAlive() && !hasReached(other, Fault.HAND_OVER);
         long begun = System.nanoTime();
         if (fault == Fault.PARTITION) {
             hosts.connect(failed, false);
@@ -190,9 +186,10 @@ class DatabaseChaosTest {
         int now = running().getFirst();
         boolean booted = runs(now) > runs;
         System.out.printf(
-                "%s, host %d: %s after %.1f s, transactions after %.1f s%n",
+                "%s, host %d%s: %s after %.1f s, transactions after %.1f s%n",
                 fault,
                 failed,
+                transferring ? ", during the transfer" : "",
                 booted ? "started elsewhere" : "running",
                 (started - begun) / 1e9,
                 (System.nanoTime() - begun) / 1e9);
@@ -207,6 +204,14 @@ class DatabaseChaosTest {
         }
         failed = 0;
         return booted;
+    }
+
+    /**
+     * Whether a migration's target has come to the phase of a fault. Until then, it has no name.
+     */
+    private boolean hasReached(int target, Fault fault) {
+        return VmStore.of(hosts.home(target)).folders().stream()
+                .anyMatch(vm -> vm.running() && (fault != Fault.HAND_OVER || vm.isHere()));
     }
 
     private void resize(int host, String size) throws Exception {
