@@ -4,7 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.e2e.cluster.TestCluster;
 import io.queztl.e2e.support.GrubDisk;
+import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.SuiteGuest;
@@ -15,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -29,11 +32,16 @@ import org.junit.jupiter.params.provider.ValueSource;
 @LongTest
 class InstalledServerTest extends OwnFoldersFixture {
     private static final int SSH_FAILED = 255;
+    private static final String BOOT_ID = "cat /proc/sys/kernel/random/boot_id";
 
-    /** Prints the UUID, the card's name and address, and the disk's slot and serial number. */
+    /**
+     * Prints the UUID, the card's name and address, the disk's slot and serial number, and how many
+     * boot entries of the installer are among the UEFI variables.
+     */
     private static final String IDENTITY =
             "cat /sys/class/dmi/id/product_uuid; grep -H . /sys/class/net/en*/address;"
-                    + " basename $(realpath /sys/block/vda/device/..); cat /sys/block/vda/serial";
+                    + " basename $(realpath /sys/block/vda/device/..); cat /sys/block/vda/serial;"
+                    + " echo; echo entries=$(efibootmgr 2>/dev/null | grep -c debian)";
 
     private static final String OVF =
             """
@@ -61,7 +69,9 @@ class InstalledServerTest extends OwnFoldersFixture {
             throws Exception {
         String disc = install(firmware);
         String identity = ssh(IDENTITY);
-        assertThat(identity.lines()).hasSize(4);
+        assertThat(identity.lines())
+                .hasSize(5)
+                .endsWith(firmware.equals("ovmf") ? "entries=1" : "entries=0");
         assertThat(ssh("findmnt -no SOURCE /")).isEqualTo("/dev/mapper/system-root");
 
         own.done("stop", "server");
@@ -86,6 +96,7 @@ class InstalledServerTest extends OwnFoldersFixture {
         String backups = folder.resolve("backups").toString();
         own.done("backup", "create", "server", "--to", backups);
         own.done("rm", "-f", "server");
+        failOver(backups, identity);
         own.done("backup", "restore", "server", "--from", backups, "--start");
         assertThat(ssh(IDENTITY)).as("restored from a backup").isEqualTo(identity);
         assertThat(ssh("cat visited")).isEqualTo("Queztl");
@@ -140,6 +151,24 @@ class InstalledServerTest extends OwnFoldersFixture {
         ssh("systemctl unmask --runtime qemu-guest-agent && systemctl start qemu-guest-agent");
     }
 
+    /** Restores it in a cluster, where it migrates to a node that then dies. */
+    private void failOver(String backups, String identity) throws Exception {
+        try (TestCluster cluster = TestCluster.start(3, Map.of("QUEZTL_CLUSTER_TIME_SCALE", "2"))) {
+            OwnFolders first = cluster.node(1);
+            first.done("backup", "restore", "server", "--from", backups);
+            first.done("update", "server", "--ha=on", "--memory=700M");
+            first.done("start", "server");
+            assertThat(ssh(IDENTITY)).as("restored in a cluster").isEqualTo(identity);
+            first.done("migrate", "server", "node2");
+            assertThat(ssh(IDENTITY)).as("on another node").isEqualTo(identity);
+            String before = ssh("echo flushed >record; sync; " + BOOT_ID);
+            first.done("cluster", "demo", "--kill", "node2");
+            assertThat(ssh(BOOT_ID)).isNotEqualTo(before);
+            assertThat(ssh(IDENTITY)).as("after a failover").isEqualTo(identity);
+            assertThat(ssh("cat record")).isEqualTo("flushed");
+        }
+    }
+
     /** The kernel and the firmware keep some of the memory. */
     private void assertSize(int cpus, long mebibytes) {
         assertThat(ssh("nproc")).isEqualTo(Integer.toString(cpus));
@@ -148,10 +177,9 @@ class InstalledServerTest extends OwnFoldersFixture {
     }
 
     private void reboot() {
-        String id = "cat /proc/sys/kernel/random/boot_id";
-        String before = ssh(id);
+        String before = ssh(BOOT_ID);
         ssh("systemd-run -q --on-active=1 systemctl reboot");
-        await("the next boot").until(() -> !ssh(id).equals(before));
+        await("the next boot").until(() -> !ssh(BOOT_ID).equals(before));
     }
 
     /** Exports a VM, and runs a command in it under QEMU. Returns the disk as that leaves it. */
