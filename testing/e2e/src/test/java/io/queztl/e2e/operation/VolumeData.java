@@ -1,14 +1,14 @@
 package io.queztl.e2e.operation;
 
 import io.queztl.e2e.support.Tool;
-import java.io.InterruptedIOException;
-import java.nio.file.NoSuchFileException;
-import java.nio.ByteBuffer;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.InterruptedIOException;
+import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
@@ -77,7 +77,8 @@ final class VolumeData {
     }
 
     private static String debugfs(Path disk, String mode, String request) throws IOException {
-        ProcessBuilder command = new ProcessBuilder("debugfs", mode, "-R", request, disk.toString());
+        ProcessBuilder command =
+                new ProcessBuilder("debugfs", mode, "-R", request, disk.toString());
         try {
             return Tool.result(command).out().strip();
         } catch (InterruptedException e) {
@@ -112,7 +113,8 @@ final class VolumeData {
 
     private static String script(String tag, boolean disk, long value) {
         return disk
-                ? "yes %d | head -c %d | dd of=/%s/value conv=notrunc,fsync".formatted(value, SECTOR_BYTES, tag)
+                ? "yes %d | head -c %d | dd of=/%s/value conv=notrunc,fsync"
+                        .formatted(value, SECTOR_BYTES, tag)
                 : ("cd /%s && yes %d | head -c %d | dd of=new conv=fsync"
                                 + " && mv new value && sync .")
                         .formatted(tag, value, FILE_BYTES);
