@@ -37,6 +37,19 @@ public record Repository(
     private static final List<String> OWN_FILES =
             List.of("sources.list", "debian.sources", "ubuntu.sources");
 
+    /**
+     * Returns Debian 12 on a mirror. One with Debian's layout has the security updates beside it.
+     */
+    public static List<Repository> ofMirror(String uri) {
+        Repository release = new Repository(uri, "bookworm", List.of("main"), "", true);
+        String security = uri.replaceFirst("/debian/?$", "/debian-security");
+        return security.equals(uri)
+                ? List.of(release)
+                : List.of(
+                        release,
+                        new Repository(security, "bookworm-security", List.of("main"), "", true));
+    }
+
     private static Repository ofDebian(String archive, String suite) {
         return new Repository("http://deb.debian.org/" + archive, suite, List.of("main"), "", true);
     }

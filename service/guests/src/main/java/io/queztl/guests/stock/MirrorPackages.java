@@ -17,8 +17,6 @@ final class MirrorPackages implements PackageSource {
     /** The environment variable that names the root of a Debian mirror. */
     static final String VARIABLE = "QUEZTL_PACKAGE_MIRROR";
 
-    private static final String SUITE = "bookworm";
-
     private final Path folder;
     private final Home home;
     private final Consumer<String> progress;
@@ -57,9 +55,12 @@ final class MirrorPackages implements PackageSource {
             return new MirrorPackages(folder, listed, advice, home, progress);
         }
         if (!named(home).isEmpty()) {
-            Repository mirror = new Repository(named(home), SUITE, List.of("main"), "", true);
             return new MirrorPackages(
-                    folder, List.of(mirror), "check the network and " + VARIABLE, home, progress);
+                    folder,
+                    Repository.ofMirror(named(home)),
+                    "check the network and " + VARIABLE,
+                    home,
+                    progress);
         }
         List<Repository> own = Repository.ofHost(hostSources);
         return ofServers(folder, own.isEmpty() ? Repository.DEBIAN : own, home, progress);

@@ -259,6 +259,16 @@ class MirrorPackagesTest {
     }
 
     @Test
+    void namedMirrorWithDebiansLayout_isAlsoAskedForSecurityUpdates() {
+        environment.remove(AptSources.VARIABLE);
+        environment.put(MirrorPackages.VARIABLE, mirror.url() + "/debian/");
+        assertRefused("/debian/dists/bookworm/InRelease");
+        assertThat(progress)
+                .anyMatch(line ->
+                        line.contains("/debian-security/dists/bookworm-security/InRelease"));
+    }
+
+    @Test
     void hostsSources_areUsed() throws Exception {
         Path etc = folder.resolve("etc");
         Files.createDirectories(etc.resolve("sources.list.d"));
