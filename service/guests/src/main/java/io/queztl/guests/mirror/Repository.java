@@ -42,7 +42,8 @@ public record Repository(
      */
     public static List<Repository> ofMirror(String uri) {
         Repository release = new Repository(uri, "bookworm", List.of("main"), "", true);
-        String security = uri.replaceFirst("/debian/?$", "/debian-security");
+        // In http://debian, that word is the host's name.
+        String security = uri.replaceFirst("(?<!:/)/debian/?$", "/debian-security");
         return security.equals(uri)
                 ? List.of(release)
                 : List.of(

@@ -269,6 +269,11 @@ class MirrorPackagesTest {
     }
 
     @Test
+    void namedMirrorOnAHostCalledDebian_isTheOnlySource() {
+        assertThat(Repository.ofMirror("http://debian/")).hasSize(1);
+    }
+
+    @Test
     void hostsSources_areUsed() throws Exception {
         Path etc = folder.resolve("etc");
         Files.createDirectories(etc.resolve("sources.list.d"));
