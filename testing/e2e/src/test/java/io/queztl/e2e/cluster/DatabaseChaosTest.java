@@ -207,7 +207,7 @@ class DatabaseChaosTest {
     }
 
     /**
-     * Whether a migration's target has come to the phase of a fault. Until then, it has no name.
+     * Whether a migration has reached the phase of a fault. An arriving VM is not found by name.
      */
     private boolean hasReached(int target, Fault fault) {
         return VmStore.of(hosts.home(target)).folders().stream()

@@ -86,15 +86,18 @@ class OperationTest {
     @Test
     @LongTest
     void lostHost_takesNoFlushedData() throws Exception {
-        assertNoViolation(LOST_HOST);
+        assertThat(assertNoViolation(LOST_HOST).performed().values())
+                .as("an acknowledged flush")
+                .anyMatch(result -> result.matches("ok; v\\d+ = \\d+.*"));
     }
 
-    private static void assertNoViolation(Scenario scenario) throws Exception {
+    private static Outcome assertNoViolation(Scenario scenario) throws Exception {
         Search search = Search.ofCheckout();
         Outcome outcome =
                 Driver.run(scenario, _ -> search.launcher(), search.patience(), _ -> true);
         assertThat(outcome.findings()).as(outcome.logs()).isEmpty();
         assertThat(outcome.performed()).hasSameSizeAs(scenario.actions());
+        return outcome;
     }
 
     /** Runs one seed after another. */

@@ -19,8 +19,8 @@ import java.util.Map;
 
 /**
  * A value of a {@link Volume} as bytes: its number on many lines, in the file {@code value}. On a
- * disk that has one sector, and is overwritten in place, so the host needs no mount. A folder also
- * has a file that never changes, so that backups share data.
+ * disk, the file fills one sector and is overwritten in place, so the host needs no mount. A folder
+ * also has a file that never changes, so that backups share data.
  */
 final class VolumeData {
     /** What {@link #read} returns for data that is missing, or that no write has made. */
