@@ -35,7 +35,8 @@ import org.junit.jupiter.api.Timeout;
 
 /**
  * PostgreSQL confirms transactions to a client on another host while hosts fail, and none may be
- * missing. The property {@code queztl.test.failovers} says how often its VM fails over.
+ * missing. The property {@code queztl.test.failovers} says how often its VM fails over, and {@code
+ * queztl.test.faults} limits the faults to a list such as {@code POWER_CUT,PARTITION}.
  */
 @Soak
 @Tag("leases")
@@ -80,6 +81,12 @@ class DatabaseChaosTest {
         }
     }
 
+    private static List<Fault> chosenFaults() {
+        return System.getProperty("queztl.test.faults") instanceof String names
+                ? Stream.of(names.split(",", -1)).map(Fault::valueOf).toList()
+                : List.of(Fault.values());
+    }
+
     private Path data(int host) {
         return hosts.on(host).folder().resolve("queztl");
     }
@@ -89,6 +96,7 @@ class DatabaseChaosTest {
         Prerequisites.require(
                 Files.exists(Tool.find("psql")), "there is no command psql (package postgresql)");
         hosts.setUp();
+        hosts.installPackage();
         for (int host = 1; host <= 3; host++) {
             String options = "size=%s,mode=700,uid=%d".formatted(ROOM, SeparateHosts.USER);
             Path mount = Files.createDirectory(data(host));
@@ -128,7 +136,7 @@ class DatabaseChaosTest {
         List<Fault> faults = new ArrayList<>();
         for (int failovers = 0; failovers < FAILOVERS; ) {
             if (faults.isEmpty()) {
-                faults.addAll(List.of(Fault.values()));
+                faults.addAll(chosenFaults());
                 Collections.shuffle(faults, random);
             }
             failovers += strike(faults.removeLast()) ? 1 : 0;

@@ -84,6 +84,7 @@ final class SeparateHosts implements AutoCloseable {
     private final String timeScale;
     private final Path folder;
     private final List<Namespace> namespaces = new ArrayList<>();
+    private String aot = "off";
     private @Nullable Process delayLine;
     private @Nullable Process relay;
 
@@ -124,6 +125,20 @@ final class SeparateHosts implements AutoCloseable {
         System.out.printf("a round trip between hosts 1 and 3 takes %.1f ms%n", roundTrip);
         assertThat(roundTrip).isGreaterThanOrEqualTo(10);
         install();
+    }
+
+    /**
+     * Replaces the installation by the package, with AOT caches for its new place. Their training
+     * takes a minute, which pays in a test that starts hundreds of processes.
+     */
+    void installPackage() throws Exception {
+        String installed = folder.resolve("queztl").toString();
+        Tool.run("rm", "-r", installed);
+        Tool.run(
+                "cp", "-a", Launcher.ofPackage().script().resolveSibling("").toString(), installed);
+        Tool.run(Launcher.ROOT + "/scripts/train-aot.sh", installed);
+        Tool.run("chmod", "-R", "a+rX", installed);
+        aot = "";
     }
 
     /** Plugs in both cables of a host, or pulls them. */
@@ -311,7 +326,7 @@ final class SeparateHosts implements AutoCloseable {
                                         "HOME=" + home,
                                         "XDG_RUNTIME_DIR=" + runtimeFolder(host),
                                         "XDG_DATA_HOME=" + home,
-                                        "QUEZTL_AOT=off",
+                                        "QUEZTL_AOT=" + aot,
                                         "QUEZTL_CLUSTER_TIME_SCALE=" + timeScale,
                                         folder.resolve("queztl/queztl").toString())));
     }

@@ -7,6 +7,7 @@ import io.queztl.e2e.docker.ComposeFixture;
 import io.queztl.e2e.support.Tool;
 import io.queztl.guests.oci.ImageStore;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
@@ -25,11 +26,28 @@ public final class PostgresImage {
 
     private static final String NAME = "localhost/db:1";
 
+    /** Leaves out half of the archive, since a cluster copies the image after each failover. */
+    private static final String REDUCE =
+            """
+            tar --delete --wildcards './usr/lib/python3*' './usr/bin/python3*' './usr/lib/*/perl' ./usr/share/perl \\
+                './usr/lib/*/libz3.*' './usr/lib/*/*.a' './usr/lib/*/gconv' ./usr/lib/postgresql/15/lib/bitcode \\
+                ./usr/share/i18n ./usr/include ./var/lib/dpkg <"$0" >"$1"
+            """;
+
     private PostgresImage() {}
 
     /** Stores it, and returns its name. */
     public static String store(Home home) throws Exception {
-        Path layer = ComposeFixture.debian();
+        Path layer = Files.createTempFile("postgres", ".tar");
+        try {
+            Tool.run("sh", "-c", REDUCE, ComposeFixture.debian().toString(), layer.toString());
+            return store(home, layer);
+        } finally {
+            Files.delete(layer);
+        }
+    }
+
+    private static String store(Home home, Path layer) throws Exception {
         String config =
                 """
                 {"os":"linux","architecture":"amd64","rootfs":{"type":"layers","diff_ids":["sha256:%.64s"]},
