@@ -164,6 +164,11 @@ elif [ "$set" = rest ]; then
         echo "dev: the tests tagged '$tag' do not run, because their inputs are unchanged; --base=none runs them."
         e2e+=" & !$tag"
     done
+    mkdir -p target
+    if [ "$base" != none ] && scripts/changed-files.sh "$base" >target/changed-files 2>/dev/null; then
+        echo "dev: tests marked @WhenChanged run only if target/changed-files affects them; --base=none runs them all."
+        arguments+=("-Dqueztl.test.changed=$PWD/target/changed-files")
+    fi
 fi
 if $only_e2e; then
     debian13=false

@@ -3,8 +3,7 @@
 #
 #   usage: unaffected-tests.sh [BASE]
 #
-# The change is all that differs from the commit BASE, or else the last day's commits, the newest
-# commit, and what is not committed. If git cannot tell, every test is affected.
+# changed-files.sh says what the change is. If git cannot tell, every test is affected.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -24,20 +23,7 @@ vfio [Vv]fio|[Ii]ommu|^vm/devices/src/main/.*/pci/|^scripts/(debian-kernel|kvm-b
 INPUTS
 }
 
-changed_files() {
-    git ls-files --others --exclude-standard || return
-    if [ -n "${1:-}" ]; then
-        git diff --name-only --no-renames "$1" --
-    else
-        [ "$(git rev-parse --is-shallow-repository)" = false ] &&
-            git diff --name-only --no-renames HEAD -- &&
-            git log -m -1 --format= --name-only --no-renames &&
-            git log -m --since='1 day ago' --format= --name-only --no-renames
-    fi
-}
-
-changed=$(changed_files "$@" 2>/dev/null) || exit 0
-! grep -qx scripts/unaffected-tests.sh <<<"$changed" || exit 0
+changed=$(scripts/changed-files.sh "$@" 2>/dev/null) || exit 0
 for tag in $(inputs | cut -d ' ' -f 1 | uniq); do
     grep -qEf <(inputs | sed -n "s/^$tag //p") <<<"$changed" || echo "$tag"
 done

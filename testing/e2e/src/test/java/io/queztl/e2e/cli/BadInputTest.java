@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.TinyKernel;
+import io.queztl.e2e.support.WhenChanged;
 import io.queztl.images.disk.Images;
 import io.queztl.runner.ExitStatus;
 import java.io.IOException;
@@ -22,6 +23,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Input that makes no VM: one sentence, a documented status, nothing left behind. */
 @Timeout(600)
+@WhenChanged({"api.spec", "cli", "cli.common", "cli.run", "runner.boot"})
 class BadInputTest {
     @TempDir static Path folder;
 

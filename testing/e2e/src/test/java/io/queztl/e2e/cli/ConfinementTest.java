@@ -14,6 +14,7 @@ import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
+import io.queztl.e2e.support.WhenChanged;
 import io.queztl.linux.Broker;
 import io.queztl.linux.PrivateListener;
 import io.queztl.store.snapshot.WarmStore;
@@ -135,6 +136,7 @@ class ConfinementTest extends OwnFoldersFixture {
     }
 
     @Test
+    @WhenChanged({"runner.confine", "runner.control", "runner.migration"})
     void clientThatMakesNoGrants_isServed_alsoAfterAMigration() throws Exception {
         OwnFolders on = with("on");
         Path disk = Files.write(folder.resolve("disk.raw"), new byte[1 << 20]);

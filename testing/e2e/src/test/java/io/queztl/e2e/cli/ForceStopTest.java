@@ -8,6 +8,7 @@ import io.queztl.api.StopOptions;
 import io.queztl.base.files.Home;
 import io.queztl.e2e.support.GuestProgram;
 import io.queztl.e2e.support.OwnFolders;
+import io.queztl.e2e.support.WhenChanged;
 import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.linux.ChildProcesses;
 import io.queztl.node.LocalNode;
@@ -82,6 +83,7 @@ class ForceStopTest {
     }
 
     @Test
+    @WhenChanged({"base.process", "node", "node.process"})
     void hungRunners_areKilledWithTheirChildren() throws Exception {
         Path holder = GuestProgram.compile("hold-process", folder);
         hold(holder, start("signalled", "sleep 9999"));

@@ -14,6 +14,7 @@ import io.queztl.e2e.support.ServedNodes;
 import io.queztl.e2e.support.ThroughLauncher;
 import io.queztl.e2e.support.TinyKernel;
 import io.queztl.e2e.support.Tool;
+import io.queztl.e2e.support.WhenChanged;
 import io.queztl.limits.Subnets;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.testkit.Prerequisites;
@@ -44,6 +45,14 @@ import org.junit.jupiter.api.io.TempDir;
 /** Uses each kind of secret with debug logs on, and then searches all that Queztl has written. */
 @Timeout(900)
 @ThroughLauncher
+@WhenChanged({
+    "base",
+    "cli.report",
+    "cluster.backup",
+    "cluster.member",
+    "guests.registry",
+    "store.access"
+})
 class SecretsTest {
     /** The files whose purpose is to store a secret. */
     private static final String STORES =

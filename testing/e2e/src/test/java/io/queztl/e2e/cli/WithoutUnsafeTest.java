@@ -10,6 +10,7 @@ import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.ThroughLauncher;
 import io.queztl.e2e.support.Tool;
+import io.queztl.e2e.support.WhenChanged;
 import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,6 +24,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Queztl on a JVM that denies or lacks the memory access of {@code sun.misc.Unsafe} (JEP 471). */
 @Timeout(900)
 @ThroughLauncher
+@WhenChanged({"cluster.raft", "emulator.mmu", "images.compress", "linux", "machine.memory"})
 class WithoutUnsafeTest extends OwnFoldersFixture {
     private static final String DENY = "--sun-misc-unsafe-memory-access=deny";
 

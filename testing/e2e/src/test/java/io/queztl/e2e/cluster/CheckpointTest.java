@@ -14,6 +14,7 @@ import io.queztl.e2e.daemon.Browser;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.TerminalSession;
 import io.queztl.e2e.support.TinyKernel;
+import io.queztl.e2e.support.WhenChanged;
 import io.queztl.images.disk.DiskUnits;
 import io.queztl.images.disk.Images;
 import io.queztl.images.disk.MigratableImage;
@@ -43,6 +44,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The checkpoints of real VMs, compared with their disks. */
+@WhenChanged({
+    "api.needs",
+    "cluster.checkpoint",
+    "guests.identity",
+    "runner.checkpoint",
+    "store.checkpoint"
+})
 class CheckpointTest extends ClusterFixture {
     private static final int USAGE = ErrorCode.INVALID_ARGUMENT.exitStatus();
     private static final int CONFLICT = ErrorCode.CONFLICT.exitStatus();

@@ -9,6 +9,7 @@ import io.queztl.base.files.FileTrees;
 import io.queztl.base.files.Home;
 import io.queztl.e2e.daemon.Api;
 import io.queztl.e2e.daemon.Laptop;
+import io.queztl.e2e.support.WhenChanged;
 import io.queztl.node.LocalNode;
 import io.queztl.store.vm.AsideStore;
 import io.queztl.store.vm.VmMetadata;
@@ -25,6 +26,7 @@ import tools.jackson.databind.JsonNode;
 
 /** One node's REST API creates, migrates and reaches a VM on the other nodes. */
 @Timeout(900)
+@WhenChanged({"api.task", "cluster.migration", "daemon"})
 class ClusterRestTest extends ClusterFixture {
     @Test
     void vmOfAnotherNode_migratesAsATaskWithProgress(@TempDir Path folder) throws Exception {

@@ -23,6 +23,7 @@ import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.ThroughLauncher;
 import io.queztl.e2e.support.TinyKernel;
 import io.queztl.e2e.support.Tool;
+import io.queztl.e2e.support.WhenChanged;
 import io.queztl.guests.identity.StoredIdentity;
 import io.queztl.images.disk.Images;
 import io.queztl.limits.Ports;
@@ -307,6 +308,7 @@ class FailoverTest {
     }
 
     @Test
+    @WhenChanged({"cluster.*", "runner.lease", "store.checkpoint"})
     void nodeFromABackup_runsNoOldFolder_whichBecomesAVmOfItsOwn(@TempDir Path backup)
             throws Exception {
         StoredVm once = runTiny("once", "--restart=always");
@@ -345,6 +347,7 @@ class FailoverTest {
     }
 
     @Test
+    @WhenChanged({"cluster.*", "runner.lease", "store.checkpoint"})
     void shutdown_keepsUnsyncedWrites_andALateNodeKeepsItsVm() throws Exception {
         cluster.awaitCheckpoint(own, DB);
         db.appendUnsynced(own, "unsynced");
@@ -360,6 +363,7 @@ class FailoverTest {
     }
 
     @Test
+    @WhenChanged({"cluster.*", "runner.lease", "store.checkpoint"})
     void lostQuorum_pausesTheVm_andAStoppedDaemonDoesNot() throws Exception {
         String boot = db.bootId(own);
         cluster.awaitCheckpoint(own, DB);
@@ -485,6 +489,7 @@ class FailoverTest {
 
     @Test
     @Order(Order.DEFAULT + 2)
+    @WhenChanged({"cluster.*", "runner.lease", "store.checkpoint"})
     void missingOrUnreadableFolder_isRestoredFromTheLastCheckpoint_orFromCephByOrder()
             throws Exception {
         LoggingVm manual = onCeph();
@@ -530,6 +535,7 @@ class FailoverTest {
     /** It ends the cluster. */
     @Test
     @Order(Integer.MAX_VALUE)
+    @WhenChanged({"cluster.*", "runner.lease", "store.checkpoint"})
     void lastNode_recoversWithTheDisksInCeph_andDemoDownLeavesNothing() throws Exception {
         LoggingVm vm = onCeph();
         cluster.api(1).remove(DB, true);

@@ -9,6 +9,7 @@ import io.queztl.e2e.docker.Npm;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.TinyKernel;
 import io.queztl.e2e.support.Tool;
+import io.queztl.e2e.support.WhenChanged;
 import io.queztl.node.LocalNode;
 import java.io.InputStream;
 import java.net.Socket;
@@ -388,6 +389,7 @@ class AccessTest {
     }
 
     @Test
+    @WhenChanged("daemon")
     void generatedClient_createsAVmAndCopiesAFile() throws Exception {
         Path project = Npm.project(folder, "swagger-typescript-api@13.15.0");
         Files.writeString(
@@ -408,6 +410,7 @@ class AccessTest {
     }
 
     @Test
+    @WhenChanged({"daemon.*", "store.access"})
     void console_hasTokensBackupsAndAnAuditLog_inWhichTextStaysText() throws Exception {
         Path disc = Files.write(folder.resolve("installer.iso"), new byte[1 << 16]);
         try (Browser browser = Browser.start(folder)) {

@@ -9,6 +9,7 @@ import io.queztl.api.VmInfo;
 import io.queztl.api.control.Operation;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.e2e.support.SharedImage;
+import io.queztl.e2e.support.WhenChanged;
 import io.queztl.node.LocalNode;
 import java.io.OutputStream;
 import java.util.ArrayList;
@@ -22,6 +23,7 @@ import tools.jackson.databind.json.JsonMapper;
 
 /** The same steps through each front end leave the same state, which all front ends can see. */
 @Timeout(1200)
+@WhenChanged({"api", "api.spec", "cli.vm", "daemon", "docker.container", "node"})
 class FrontEndsTest extends DaemonFixture {
     /** Its exit status shows that a stop has reached it. */
     private static final List<String> COMMAND =

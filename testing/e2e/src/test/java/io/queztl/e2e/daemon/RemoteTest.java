@@ -15,6 +15,7 @@ import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.TinyKernel;
 import io.queztl.e2e.support.Tool;
+import io.queztl.e2e.support.WhenChanged;
 import io.queztl.node.Nodes;
 import io.queztl.store.access.RecordFolder;
 import java.io.IOException;
@@ -29,6 +30,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** The command line of another user, through TLS with a pinned certificate. */
 @Timeout(900)
+@WhenChanged({"api.access", "api.rpc", "cli.access", "daemon", "node.remote"})
 class RemoteTest extends OwnFoldersFixture {
     @Test
     void laptop_worksWithinItsRole() throws Exception {

@@ -9,6 +9,7 @@ import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.json.Json;
 import io.queztl.e2e.support.Loopback;
 import io.queztl.e2e.support.OwnFoldersFixture;
+import io.queztl.e2e.support.WhenChanged;
 import io.queztl.store.vm.AsideStore;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmMetadata;
@@ -31,6 +32,7 @@ import org.junit.jupiter.api.Timeout;
  */
 @Timeout(900)
 @SuppressWarnings("NullAway.Init")
+@WhenChanged({"api.access", "daemon.*"})
 class WebRolesTest extends OwnFoldersFixture {
     private static final String MARKUP = "<img src=x onerror=window.ran=1>";
     private static final List<String> ROLES = List.of("viewer", "operator", "admin");

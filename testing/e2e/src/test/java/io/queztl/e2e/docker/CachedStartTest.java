@@ -2,6 +2,7 @@ package io.queztl.e2e.docker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.e2e.support.WhenChanged;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -10,6 +11,7 @@ import org.junit.jupiter.api.Test;
 /** Containers that begin as one cached guest have nothing of each other. */
 class CachedStartTest extends DockerFixture {
     @Test
+    @WhenChanged({"docker.container", "guests.stock", "runner.start"})
     void eachContainer_hasItsOwnMountsAndNames() throws Exception {
         for (String user : List.of("0", "7", "8")) {
             Path bound = Files.createDirectory(folder.resolve("bound" + user));

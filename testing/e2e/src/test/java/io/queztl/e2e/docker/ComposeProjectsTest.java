@@ -3,6 +3,7 @@ package io.queztl.e2e.docker;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.e2e.support.Tool;
+import io.queztl.e2e.support.WhenChanged;
 import io.queztl.testkit.LongTest;
 import java.nio.file.Path;
 import java.util.HashSet;
@@ -131,6 +132,13 @@ class ComposeProjectsTest extends ComposeFixture {
     }
 
     @Test
+    @WhenChanged({
+        "docker.build",
+        "docker.buildx",
+        "docker.container",
+        "docker.network",
+        "store.network"
+    })
     void shop_servesFromBothReplicas() throws Exception {
         up("shop", "--wait");
         awaitPage("web", 80, " at 172.28.0.10");

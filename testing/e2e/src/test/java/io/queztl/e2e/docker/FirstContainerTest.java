@@ -7,6 +7,7 @@ import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.SharedCache;
 import io.queztl.e2e.support.SharedImage;
 import io.queztl.e2e.support.Tool;
+import io.queztl.e2e.support.WhenChanged;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,6 +16,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** An engine with an empty cache boots the guest of its first container during the pull. */
 @Timeout(900)
+@WhenChanged({"docker.image", "runner", "runner.start"})
 class FirstContainerTest extends OwnFoldersFixture {
     @Test
     void pull_cachesTheGuest_thatContainersWithAnyMountsUse() throws Exception {

@@ -6,6 +6,7 @@ import io.queztl.api.spec.ImageReference;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.e2e.support.Queztl;
+import io.queztl.e2e.support.WhenChanged;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.images.disk.ImageAccess;
 import java.io.IOException;
@@ -16,6 +17,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** Images that share the layers of the image that they were built from. */
+@WhenChanged({"guests.oci", "images.ext4", "images.tree"})
 class LargeImageTest extends DockerFixture {
     private static final String LOOK =
             "cd /d; busybox find . -type f | busybox sort | busybox xargs busybox grep .; busybox stat -c %h other/link";

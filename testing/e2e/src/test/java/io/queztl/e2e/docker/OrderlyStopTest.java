@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.queztl.api.VmInfo;
+import io.queztl.e2e.support.WhenChanged;
 import io.queztl.node.LocalNode;
 import java.util.Map;
 import java.util.Objects;
@@ -33,6 +34,7 @@ class OrderlyStopTest extends DockerFixture {
     }
 
     @Test
+    @WhenChanged({"docker.container", "guests.stock", "node", "runner.agent", "runner.control"})
     void hostShutdownRestartAndKill_letTheGuestFlush() throws Exception {
         own.done(
                 "run",

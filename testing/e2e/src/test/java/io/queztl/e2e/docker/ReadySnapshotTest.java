@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import io.queztl.e2e.support.AtOnce;
 import io.queztl.e2e.support.LocalRegistry;
 import io.queztl.e2e.support.Queztl;
+import io.queztl.e2e.support.WhenChanged;
 import java.io.InputStream;
 import java.net.URI;
 import java.nio.file.Files;
@@ -70,6 +71,7 @@ class ReadySnapshotTest extends DockerFixture {
     }
 
     @Test
+    @WhenChanged({"docker.saved", "runner.start", "store.snapshot"})
     void copies_shareTheirStartAndNothingLater() throws Exception {
         String first = run(READY + "-v /data -p 80", SERVER);
         String token = page(first);
@@ -176,6 +178,7 @@ class ReadySnapshotTest extends DockerFixture {
     }
 
     @Test
+    @WhenChanged({"docker.saved", "runner.start", "store.snapshot"})
     void pageAndHealthCheck_areAwaited() throws Exception {
         String late = "httpd -h /data; sleep 3; echo late >/data/index.html; echo done; sleep 1000";
         together(
@@ -228,6 +231,7 @@ class ReadySnapshotTest extends DockerFixture {
     }
 
     @Test
+    @WhenChanged({"docker.saved", "runner.start", "store.snapshot"})
     void changedInput_neverGetsAStaleSnapshot() throws Exception {
         Path bound =
                 Files.writeString(
@@ -246,6 +250,7 @@ class ReadySnapshotTest extends DockerFixture {
     }
 
     @Test
+    @WhenChanged({"docker.saved", "runner.start", "store.snapshot"})
     void unsuitableContainer_startsAsUsualAndSaysWhy() throws Exception {
         Path data = Files.createDirectory(folder.resolve("data"));
         assertThat(reason(run(READY + "-v " + data + ":/data", SERVER)))
@@ -284,6 +289,7 @@ class ReadySnapshotTest extends DockerFixture {
     }
 
     @Test
+    @WhenChanged({"docker.saved", "runner.start", "store.snapshot"})
     void serverThatKnowsItsTwin_startsAsUsualWhereOthersCouldAsk() throws Exception {
         line("network create peers");
         String inFile = "uname -n >/data/index.html; exec httpd -f -h /data";

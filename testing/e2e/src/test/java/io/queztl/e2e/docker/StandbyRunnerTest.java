@@ -8,6 +8,7 @@ import io.queztl.base.process.QueztlProgram;
 import io.queztl.e2e.daemon.OwnDaemon;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
+import io.queztl.e2e.support.WhenChanged;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -77,6 +78,7 @@ class StandbyRunnerTest extends DockerFixture {
 
     @Test
     @OwnDaemon(environment = {MANY_CPUS + NO_FORKS, "QUEZTL_DEBUG=1"})
+    @WhenChanged({"base.process", "node.process", "runner", "runner.pool"})
     void jvmThatCannotFork_standbyRunnerTakesTheContainerAndIsReplaced() throws Exception {
 
         run("--rm", ":");

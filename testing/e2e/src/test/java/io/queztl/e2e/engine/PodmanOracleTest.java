@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.e2e.daemon.DaemonFixture;
 import io.queztl.e2e.daemon.OwnDaemon;
 import io.queztl.e2e.support.Launcher;
+import io.queztl.e2e.support.WhenChanged;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Soak;
 import io.queztl.testkit.random.Seeds;
@@ -45,6 +46,7 @@ class PodmanOracleTest extends DaemonFixture {
 
     @Test
     @Timeout(value = 20, unit = TimeUnit.MINUTES)
+    @WhenChanged({"docker.*", "guests.oci"})
     void fixedSeeds_differOnlyAsListed() throws Exception {
         try (Comparison comparison = new Comparison(own.folder(), folder)) {
             for (long seed : List.of(1L, 2L)) {

@@ -9,6 +9,7 @@ import io.queztl.e2e.support.DirectCli;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.TerminalSession;
 import io.queztl.e2e.support.Tool;
+import io.queztl.e2e.support.WhenChanged;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
 import java.nio.file.Files;
@@ -40,6 +41,14 @@ class DebianGuestTest {
                     + "|rcu.*stall|soft lockup|traps:|EXT4-fs error|I/O error'; true";
 
     @Test
+    @WhenChanged({
+        "devices.firmware",
+        "devices.power",
+        "guests.debian",
+        "guests.mirror",
+        "guests.stock",
+        "runner.agent"
+    })
     void debian_livesALifeOnAKeptDisk() throws Exception {
         lifeCycle(1, "seabios");
     }

@@ -3,6 +3,7 @@ package io.queztl.e2e.operation;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.e2e.support.AtOnce;
+import io.queztl.e2e.support.WhenChanged;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Soak;
 import io.queztl.testkit.random.Seeds;
@@ -66,6 +67,16 @@ class OperationTest {
      * wait, and each has a site of its own, so they run at the same time.
      */
     @Test
+    @WhenChanged({
+        "api.task",
+        "cluster.backup",
+        "cluster.failover",
+        "cluster.replica",
+        "node",
+        "store.backup",
+        "store.snapshot",
+        "store.vm"
+    })
     void fixedSeeds_breakNoPromise() throws Exception {
         long[] seeds = {129, 132, 163};
         Search search = Search.ofCheckout();

@@ -41,10 +41,12 @@ class UnaffectedTestsTest {
     @Test
     void tagIsPrinted_onlyIfTheChangeIsKnownNotToTouchItsInputs() throws Exception {
         Files.createDirectory(folder.resolve("scripts"));
-        Files.copy(
-                Launcher.ROOT.resolve(SCRIPT),
-                folder.resolve(SCRIPT),
-                StandardCopyOption.COPY_ATTRIBUTES);
+        for (String script : List.of(SCRIPT, "scripts/changed-files.sh")) {
+            Files.copy(
+                    Launcher.ROOT.resolve(script),
+                    folder.resolve(script),
+                    StandardCopyOption.COPY_ATTRIBUTES);
+        }
         commit("README.md", 90);
         commit("vm/kvm/src/main/java/Vcpu.java", 30);
         commit("deploy/testcontainers-pod.yaml", 20);

@@ -8,6 +8,7 @@ import io.queztl.e2e.shares.CooperationSteps.Step;
 import io.queztl.e2e.shares.Workers.End;
 import io.queztl.e2e.support.GuestProgram;
 import io.queztl.e2e.support.Tool;
+import io.queztl.e2e.support.WhenChanged;
 import io.queztl.linux.HostFolder;
 import io.queztl.testkit.Soak;
 import io.queztl.testkit.random.Seeds;
@@ -53,6 +54,7 @@ class RandomFilesTest extends DockerFixture {
     }
 
     @Test
+    @WhenChanged({"devices.share", "devices.virtio.fs", "docker.copy", "guests.stock", "vmm.boot"})
     void randomSteps_giveTheResultsOfALocalFolder() throws Exception {
         run(compile(), Seeds.seed("RandomFilesTest"), STEPS / 9);
     }

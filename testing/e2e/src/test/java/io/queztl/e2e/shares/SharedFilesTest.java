@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import io.queztl.e2e.support.GuestProgram;
 import io.queztl.e2e.support.OrdinaryUser;
 import io.queztl.e2e.support.OwnFoldersFixture;
+import io.queztl.e2e.support.WhenChanged;
 import io.queztl.testkit.LongTest;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -82,6 +83,7 @@ class SharedFilesTest extends OwnFoldersFixture {
     }
 
     @Test
+    @WhenChanged({"devices.share", "devices.virtio.fs", "guests.stock", "vmm.boot"})
     void systemCalls_behaveSoForAnOrdinaryUser() throws Exception {
         own = OrdinaryUser.in(folder);
         systemCalls_behaveAsOnADisk();
@@ -93,6 +95,7 @@ class SharedFilesTest extends OwnFoldersFixture {
     }
 
     @Test
+    @WhenChanged({"devices.share", "devices.virtio.fs", "guests.stock", "vmm.boot"})
     void manyDelegatedFiles_areRecalledAfterAChange_andAfterARestore() throws Exception {
         String write = "for i in $(seq 400); do echo %s >new; mv new $i; done";
         String sizes = "cd /data; stat -c %s $(seq 400) | uniq";
@@ -122,6 +125,7 @@ class SharedFilesTest extends OwnFoldersFixture {
 
     /** Each change has a share of its own, since the first one suspends a share's leases. */
     @Test
+    @WhenChanged({"devices.share", "devices.virtio.fs", "guests.stock", "vmm.boot"})
     void changeOfWhatABusyGuestHasCached_isSeenWithTheNextInput() throws Exception {
         record Case(String change, String becomesTrue) {}
         List<Case> cases =

@@ -9,6 +9,7 @@ import io.queztl.e2e.support.GrubDisk;
 import io.queztl.e2e.support.GuestConsole;
 import io.queztl.e2e.support.StockMachine;
 import io.queztl.e2e.support.TinyKernel;
+import io.queztl.e2e.support.WhenChanged;
 import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.guests.stock.StockFirmware;
 import io.queztl.guests.stock.StockGuest;
@@ -156,6 +157,7 @@ class MovedMachineTest {
 
     @Test
     @Tag("kernel")
+    @WhenChanged({"devices.*", "machine.state", "vmm.builder", "vmm.snapshot"})
     void machineWithEveryDevice_goesOn() throws Exception {
         goesOn(3);
     }

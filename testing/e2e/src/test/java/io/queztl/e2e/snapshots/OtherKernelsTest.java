@@ -8,6 +8,7 @@ import io.queztl.base.files.Home;
 import io.queztl.e2e.support.ExampleImages;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Tool;
+import io.queztl.e2e.support.WhenChanged;
 import io.queztl.guests.stock.AptSources;
 import io.queztl.guests.stock.StockGuest;
 import java.io.IOException;
@@ -24,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Kernels that differ from Debian's as Ubuntu's does, imitated by editing the index of its modules.
  */
 @Timeout(600)
+@WhenChanged({"guests.kernel", "runner.boot", "runner.start"})
 class OtherKernelsTest {
     @TempDir private Path folder = Path.of("");
 

@@ -9,6 +9,7 @@ import io.queztl.base.files.Home;
 import io.queztl.e2e.support.DirectCli;
 import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.Queztl;
+import io.queztl.e2e.support.WhenChanged;
 import io.queztl.guests.debian.DebianImage;
 import io.queztl.guests.stock.AptSources;
 import io.queztl.limits.Evidence;
@@ -99,6 +100,7 @@ class WarmStartTest {
     @Test
     @EnabledOnOs(architectures = "amd64")
     @DisabledIfSystemProperty(named = "queztl.cpu.mode", matches = "interpreter|translator|mixed")
+    @WhenChanged({"emulator.machinecode", "runner.cpu"})
     void laterBoots_loadStoredTranslations() throws Exception {
         assertThat(storedRegions()).isZero();
         // On a busy host, a run may exit before it has stored anything.
@@ -121,6 +123,7 @@ class WarmStartTest {
 
     @Test
     @Tag("kernel")
+    @WhenChanged({"runner.boot", "runner.start", "vmm.builder"})
     void guestsWithOtherDevices_shareOneEntry_andEachSeesItsOwn() throws Exception {
         String restart = "--on-reboot=restart";
         String look = LOG + "; cat /proc/sys/kernel/random/uuid; date +%s; ";

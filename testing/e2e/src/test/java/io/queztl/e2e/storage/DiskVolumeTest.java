@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import io.queztl.e2e.cluster.ClusterFixture;
 import io.queztl.e2e.cluster.CountingVm;
 import io.queztl.e2e.support.Queztl;
+import io.queztl.e2e.support.WhenChanged;
 import io.queztl.node.LocalNode;
 import io.queztl.store.volume.VolumeStore;
 import io.queztl.testkit.LongTest;
@@ -28,6 +29,7 @@ class DiskVolumeTest extends ClusterFixture {
     }
 
     @Test
+    @WhenChanged({"cluster.content", "images.ext4", "store.volume"})
     void volume_isFilledMigratedAndEnlarged() throws Exception {
         String image = CountingVm.storeImage(cluster().home(1));
         node(1).done("volume", "create", "--disk", "--size", "64M", "--label", "k=v", "etc");

@@ -11,6 +11,7 @@ import io.queztl.e2e.support.ExampleImages;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
+import io.queztl.e2e.support.WhenChanged;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -26,6 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Images, VMs and snapshots on bindfs, which reports no holes: it is built on FUSE 2. */
 @Timeout(900)
+@WhenChanged({"images.disk", "store.backup", "store.snapshot", "store.transfer"})
 class WithoutHolesTest {
     /** The image's disk has 8 GiB, and the VM's memory 2 GiB. */
     private static final long MOST_BYTES = 1L << 30;
