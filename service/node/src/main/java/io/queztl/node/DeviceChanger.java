@@ -117,6 +117,9 @@ final class DeviceChanger {
                 throw DevicePlan.refused(
                         vm, "%s cannot change while it runs; stop it first".formatted(what));
             }
+            if (step instanceof DevicePlan.Add(_, DiskConfig disk, _)) {
+                VolumeHolders.requireFree(home, vm.id(), disk);
+            }
         }
         if (!change.remove().ports().isEmpty()) {
             node.call(vm.id(), new Operation.Unpublish(change.remove().ports()));

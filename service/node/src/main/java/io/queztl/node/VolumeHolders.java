@@ -26,21 +26,32 @@ public final class VolumeHolders {
      */
     public static RuntimeException explain(
             Home home, @Nullable String id, List<DiskConfig> disks, RuntimeException failure) {
+        return conflict(home, id, disks) instanceof String message
+                ? new CommandException(ErrorCode.CONFLICT, message, failure)
+                : failure;
+    }
+
+    /** Refuses a disk volume that another VM holds now. */
+    static void requireFree(Home home, String id, DiskConfig disk) {
+        if (conflict(home, id, List.of(disk)) instanceof String message) {
+            throw new CommandException(ErrorCode.CONFLICT, message);
+        }
+    }
+
+    private static @Nullable String conflict(
+            Home home, @Nullable String id, List<DiskConfig> disks) {
         try {
             for (DiskConfig disk : disks) {
                 if (DiskVolumes.localName(disk, home) instanceof String volume
                         && holder(home, id, volume, disk) instanceof String vm) {
-                    return new CommandException(
-                            ErrorCode.CONFLICT,
-                            "disk volume '%s' is in use by VM '%s'; stop that VM, or remove the volume from it."
-                                    .formatted(volume, vm),
-                            failure);
+                    return "disk volume '%s' is in use by VM '%s'; stop that VM, or remove the volume from it."
+                            .formatted(volume, vm);
                 }
             }
         } catch (CommandException e) {
             Log.debug(VolumeHolders.class, "the search for a volume's holder", e);
         }
-        return failure;
+        return null;
     }
 
     private static @Nullable String holder(
