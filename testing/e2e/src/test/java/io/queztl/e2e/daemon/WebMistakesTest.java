@@ -3,6 +3,7 @@ package io.queztl.e2e.daemon;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.json.Json;
+import io.queztl.e2e.support.TinyKernel;
 import io.queztl.e2e.support.Tool;
 import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
@@ -166,7 +167,12 @@ class WebMistakesTest extends DaemonFixture {
         browser.press("Add volume");
         browser.awaitText("dialog option:disabled", "data (in use by web)");
         browser.press("Cancel");
-        owner.refused(409, "PATCH", "/v1/vms/copy", "{\"add\": {\"volumes\": [\"data:/more\"]}}");
+        owner.refused(
+                409,
+                "PATCH",
+                "/v1/vms/copy",
+                "{\"add\": {\"volumes\": [\"data:/more\"]}, \"remove\": {\"volumes\": [\"/data\"]}}");
+        assertThat(exec("copy", "cat /data/later")).as("after the refusal").isEqualTo("later\n");
         submit("Remove", "Remove");
         browser.await("!document.querySelector('.facts').textContent.includes('own copy')");
         visit("volumes", "copy-data");
@@ -210,6 +216,61 @@ class WebMistakesTest extends DaemonFixture {
         browser.awaitText(".summary", "ended");
         visit("", "stopped, ");
         assertThat(own.done("ps", "-a")).contains("stopped, ");
+    }
+
+    private void runTiny(String name) throws Exception {
+        own.done(
+                "run",
+                "-d",
+                "--name=" + name,
+                "-m=16M",
+                "--kernel=" + TinyKernel.HALT.write(folder));
+    }
+
+    @Test
+    void renamedVm_keepsItsSnapshotScheduleAndBackup_andItsSuccessorHasNone() throws Exception {
+        runTiny("db");
+        own.done("snapshot", "db", "saved");
+        visit("vm/db/backups", "No schedule backs this VM up.");
+        submit("Schedule backups", "Save", "place", folder.resolve("backups").toString());
+        browser.awaitText("main", " ago");
+        String backup = own.done("backup", "ls", "-q", "--from", folder + "/backups").strip();
+        assertThat(backup).startsWith("db-");
+        own.done("rename", "db", "old");
+        runTiny("db");
+
+        visit("vm/old/snapshots", "saved");
+        visit("vm/old/backups", backup);
+        submit("Edit schedule", "Save", "every", "5d");
+        browser.awaitText("main tbody", "5d");
+        assertThat(browser.value("main.querySelector('tbody').textContent")).contains(" ago");
+
+        visit("vm/db/snapshots", "No snapshots yet");
+        visit("vm/db/backups", "No schedule backs this VM up.");
+        browser.awaitText("main", "No backups");
+    }
+
+    @Test
+    void createWhoseFormIsClosed_leavesTheKeyboardWithAnotherVm() throws Exception {
+        runTiny("typed");
+        browser.value(
+                """
+                !!(window.fetch = (real => (path, options) => options.method === 'POST' && path.startsWith('/v1/vms')
+                    ? new Promise(go => window.release = go).then(() => real(path, options))
+                    : real(path, options))(fetch.bind(window)))
+                """);
+        browser.submit("Create VM", "Create", "name", "late", "memory", "128M");
+        browser.await("!!window.release");
+        browser.press("Close");
+        visit("vm/typed/terminal", "running");
+        String typing = "document.activeElement.matches('.xterm-helper-textarea')";
+        browser.await(typing);
+
+        browser.value("release()");
+        browser.awaitText("#messages", "Open");
+
+        assertThat(browser.value("location.hash + ' ' + " + typing))
+                .isEqualTo("#/vm/typed/terminal true");
     }
 
     @Test
