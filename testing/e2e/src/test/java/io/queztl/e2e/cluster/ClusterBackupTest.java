@@ -15,7 +15,6 @@ import io.queztl.api.backup.VmSelection;
 import io.queztl.api.resource.NetworkRequest;
 import io.queztl.base.Secret;
 import io.queztl.e2e.support.Tool;
-import io.queztl.e2e.support.WhenChanged;
 import io.queztl.limits.Ports;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
@@ -34,7 +33,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Backups through any member, and of the cluster itself. */
-@WhenChanged({"api.backup", "cluster.backup", "cluster.replica", "store.backup"})
 class ClusterBackupTest extends ClusterFixture {
     @TempDir Path folder = Path.of("");
 

@@ -7,7 +7,6 @@ import static org.awaitility.Awaitility.await;
 import io.queztl.api.Node;
 import io.queztl.api.cluster.ClusterService;
 import io.queztl.api.cluster.MigrationOptions;
-import io.queztl.e2e.support.WhenChanged;
 import io.queztl.node.DaemonClient;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,7 +14,6 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /** Labels, settings, refusals, rebalancing and reasons, through the launcher. */
-@WhenChanged({"cluster.migration", "cluster.scheduler"})
 class ClusterSchedulingTest extends ClusterFixture {
     private String image = "";
 

@@ -8,7 +8,6 @@ import io.queztl.e2e.docker.DockerFixture;
 import io.queztl.e2e.support.ExampleImages;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
-import io.queztl.e2e.support.WhenChanged;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -17,7 +16,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A node with what a Compose project has, a network, containers and a volume, is drained. */
 @Timeout(900)
-@WhenChanged({"cluster.content", "cluster.migration", "docker.cluster", "store.transfer"})
 class ProjectDrainTest extends ClusterFixture {
     @TempDir Path folder = Path.of("");
 

@@ -17,7 +17,6 @@ import io.queztl.e2e.daemon.Api;
 import io.queztl.e2e.daemon.RunningDaemon;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
-import io.queztl.e2e.support.WhenChanged;
 import io.queztl.guests.stock.StockGuest;
 import io.queztl.store.backup.Storages;
 import io.queztl.store.backup.StoredSchedule;
@@ -106,7 +105,6 @@ class BackupTest extends BackupFixture {
     }
 
     @Test
-    @WhenChanged({"api.backup", "cli.backup", "cluster.backup", "store.backup"})
     void lostHost_isRestoredFromAFolderAndFromS3() throws Exception {
         String s3 = startS3();
         Storages.of(home, InstantSource.system()).create(BackupPlace.parse(s3, home), () -> {});
