@@ -35,8 +35,7 @@ import org.junit.jupiter.api.Timeout;
 
 /**
  * PostgreSQL confirms transactions to a client on another host while hosts fail, and none may be
- * missing. The property {@code queztl.test.failovers} says how often its VM fails over, and {@code
- * queztl.test.faults} limits the faults to a list such as {@code POWER_CUT,PARTITION}.
+ * missing. The property {@code queztl.test.failovers} says how often its VM fails over.
  */
 @Soak
 @Tag("leases")
@@ -79,12 +78,6 @@ class DatabaseChaosTest {
                 Tool.run("umount", "--lazy", mount.toString());
             }
         }
-    }
-
-    private static List<Fault> chosenFaults() {
-        return System.getProperty("queztl.test.faults") instanceof String names
-                ? Stream.of(names.split(",", -1)).map(Fault::valueOf).toList()
-                : List.of(Fault.values());
     }
 
     private Path data(int host) {
@@ -136,7 +129,7 @@ class DatabaseChaosTest {
         List<Fault> faults = new ArrayList<>();
         for (int failovers = 0; failovers < FAILOVERS; ) {
             if (faults.isEmpty()) {
-                faults.addAll(chosenFaults());
+                faults.addAll(List.of(Fault.values()));
                 Collections.shuffle(faults, random);
             }
             failovers += strike(faults.removeLast()) ? 1 : 0;
