@@ -10,6 +10,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
 import org.apache.ratis.io.MD5Hash;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.protocol.Message;
@@ -39,6 +40,7 @@ final class LedgerMachine extends BaseStateMachine {
     private final Replica replica;
     private final @Nullable Ledger first;
     private volatile @Nullable Ledger ledger;
+    private final AtomicReference<@Nullable Throwable> logFailure = new AtomicReference<>();
 
     /**
      * @param first the first ledger if this voter founds the group
@@ -51,6 +53,16 @@ final class LedgerMachine extends BaseStateMachine {
     /** Returns the ledger, or null before a new voter has received its snapshot. */
     @Nullable Ledger ledger() {
         return ledger;
+    }
+
+    /** Returns why Ratis has first failed to write its log, or null if it has not. */
+    @Nullable Throwable logFailure() {
+        return logFailure.get();
+    }
+
+    @Override
+    public void notifyLogFailed(Throwable cause, @Nullable LogEntryProto failedEntry) {
+        logFailure.compareAndSet(null, cause);
     }
 
     @Override

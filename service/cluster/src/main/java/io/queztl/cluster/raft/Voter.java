@@ -165,7 +165,24 @@ final class Voter implements AutoCloseable {
         return seat;
     }
 
-    /** Returns false once Ratis has closed itself: after a disk error, or when it was removed. */
+    /**
+     * Returns what this server has failed to write, or null. It must then be restarted, since Ratis
+     * neither closes itself nor tries again. After an error of the log, all later writes fail, but
+     * a leader keeps its role. After an error of its vote, a candidate holds no further election.
+     */
+    @Nullable String writeFailure() throws IOException {
+        if (machine.logFailure() instanceof Throwable thrown) {
+            return failure(thrown).getMessage();
+        }
+        // Ratis changes and stores its term with this lock.
+        synchronized (division) {
+            return isAlive() && division.getRaftLog().loadMetadata().getTerm() < term()
+                    ? "the term was not stored"
+                    : null;
+        }
+    }
+
+    /** Returns false once Ratis has closed itself, as it does when it is removed. */
     boolean isAlive() {
         return division.getInfo().isAlive();
     }

@@ -91,6 +91,7 @@ final class VoterDuty {
             marked = System.nanoTime();
             try {
                 mark.write(running.position());
+                failure = "";
             } catch (IOException e) {
                 Log.warn(
                         VoterDuty.class,
@@ -250,6 +251,14 @@ final class VoterDuty {
             pause(seat);
             return;
         }
+        if (voter instanceof Voter running && running.writeFailure() instanceof String cause) {
+            stop();
+            complain(
+                    "cannot write Raft's log in %s: %s; this node does not vote until it can. Check the data folder's disk."
+                            .formatted(seats, cause));
+            pause(seat);
+            return;
+        }
         if (voter instanceof Voter running && running.hasOldAddress(ledger.state())) {
             stop();
         }
@@ -279,7 +288,6 @@ final class VoterDuty {
             try {
                 voter = Voter.start(node, ledger, seat, seats.resolve(Long.toString(number)));
                 brokenUntil = System.nanoTime();
-                failure = "";
             } catch (IOException e) {
                 brokenUntil = System.nanoTime() + BROKEN_NANOS;
                 complain(
