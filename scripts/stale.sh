@@ -12,6 +12,9 @@ if [ "${1:-}" != --all ] && [ -f $copies.time ]; then
     # shellcheck disable=SC2086
     newer=$(find $sources -newer $copies.time 2>&1 | head -n 1)
     if [ -z "$newer" ] || "$JAVA_HOME/bin/java" -XX:+UseSerialGC -XX:TieredStopAtLevel=1 scripts/StaleClasses.java; then
+        # Ratis is merged again if its replaced class is to be compiled.
+        class=service/ratis/target/classes/org/apache/ratis/util/AtomicFileOutputStream.class
+        [ -z "$(find service/ratis/src/main/java -name '*.java' -newer $class 2>&1)" ] || rm -f service/ratis/target/*.jar
         mv $copies.next $copies.time
         exit
     fi

@@ -13,6 +13,7 @@
     <ratis.fresh>true</ratis.fresh>
   </properties>
   <dependencies>
+    <dependency><groupId>io.queztl</groupId><artifactId>queztl-linux</artifactId></dependency>
     <!-- Optional, so that other modules see only the merged jar. -->
     <dependency><groupId>org.apache.ratis</groupId><artifactId>ratis-server</artifactId><version>${ratis.version}</version><optional>true</optional></dependency>
     <dependency><groupId>org.apache.ratis</groupId><artifactId>ratis-grpc</artifactId><version>${ratis.version}</version><optional>true</optional></dependency>
@@ -23,7 +24,7 @@
     <finalName>ratis</finalName>
     <plugins>
       <plugin>
-        <!-- The merge starts from a jar with only the README, not from the result of the last build. -->
+        <!-- The merge starts from a jar with only the files of this module, not from the result of the last build. -->
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-jar-plugin</artifactId>
         <configuration><forceCreation>${ratis.fresh}</forceCreation><archive><addMavenDescriptor>false</addMavenDescriptor></archive></configuration>
         <!-- Early, because "mvn test" needs the merged jar too. -->
@@ -47,6 +48,8 @@
                     <!-- Protobuf 3.25 fails on a JVM that denies sun.misc.Unsafe. Without this class, which looks
                          Unsafe up, it uses its portable code. -->
                     <exclude>**/protobuf/UnsafeUtil$1.class</exclude>
+                    <!-- This module has its own. -->
+                    <exclude>org/apache/ratis/util/AtomicFileOutputStream.class</exclude>
                     <exclude>META-INF/native-image/**</exclude>
                     <exclude>META-INF/versions/**</exclude>
                     <exclude>META-INF/maven/**</exclude>
@@ -73,22 +76,10 @@
   </build>
   <profiles>
     <profile>
-      <!-- The scripts keep the merged jar until a POM changes. The merge leaves this file when it has finished. -->
+      <!-- The scripts keep the merged jar until a POM or this module changes. The merge leaves this file when it has finished. -->
       <id>merged</id>
       <activation><property><name>queztl.stale</name></property><file><exists>${basedir}/target/original-ratis.jar</exists></file></activation>
       <properties><ratis.merge>none</ratis.merge><ratis.fresh>false</ratis.fresh></properties>
-    </profile>
-    <profile>
-      <!-- A Maven repository requires a Javadoc jar, which is empty: this module has no code of its own. -->
-      <id>release</id>
-      <build>
-        <plugins>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId><artifactId>maven-jar-plugin</artifactId>
-            <executions><execution><id>javadoc</id><goals><goal>jar</goal></goals><configuration><classifier>javadoc</classifier></configuration></execution></executions>
-          </plugin>
-        </plugins>
-      </build>
     </profile>
   </profiles>
 </project>
