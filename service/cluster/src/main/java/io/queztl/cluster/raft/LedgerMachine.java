@@ -9,10 +9,13 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
 import org.apache.ratis.io.MD5Hash;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.RaftConfigurationProto;
 import org.apache.ratis.protocol.Message;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.server.RaftServer;
@@ -41,6 +44,10 @@ final class LedgerMachine extends BaseStateMachine {
     private final @Nullable Ledger first;
     private volatile @Nullable Ledger ledger;
     private final AtomicReference<@Nullable Throwable> logFailure = new AtomicReference<>();
+    private volatile @Nullable Path configurationFile;
+
+    /** The last entry that has changed the voters, if Ratis has failed to store it. */
+    private volatile byte @Nullable [] unstoredConfiguration;
 
     /**
      * @param first the first ledger if this voter founds the group
@@ -65,6 +72,29 @@ final class LedgerMachine extends BaseStateMachine {
         logFailure.compareAndSet(null, cause);
     }
 
+    /** Returns the file from which Ratis reads a configuration entry when it starts. */
+    Path configurationFile() {
+        return Objects.requireNonNull(configurationFile);
+    }
+
+    /** Ratis has just written the entry to its file, and ignored any error. */
+    @Override
+    public void notifyConfigurationChanged(long term, long index, RaftConfigurationProto voters) {
+        byte[] entry =
+                LogEntryProto.newBuilder()
+                        .setTerm(term)
+                        .setIndex(index)
+                        .setConfigurationEntry(voters)
+                        .build()
+                        .toByteArray();
+        try {
+            unstoredConfiguration =
+                    Arrays.equals(entry, Files.readAllBytes(configurationFile())) ? null : entry;
+        } catch (IOException _) {
+            unstoredConfiguration = entry;
+        }
+    }
+
     @Override
     public StateMachineStorage getStateMachineStorage() {
         return storage;
@@ -75,6 +105,8 @@ final class LedgerMachine extends BaseStateMachine {
             throws IOException {
         super.initialize(server, group, raftStorage);
         storage.init(raftStorage);
+        configurationFile =
+                raftStorage.getStorageDir().getCurrentDir().toPath().resolve("raft-meta.conf");
         if (first != null && storage.getLatestSnapshot() == null) {
             save(first, FIRST);
         }
@@ -150,6 +182,10 @@ final class LedgerMachine extends BaseStateMachine {
         Ledger current = ledger;
         if (current == null) {
             throw new IOException("there is no state yet");
+        }
+        if (unstoredConfiguration instanceof byte[] entry) {
+            // The snapshot lets Ratis purge that entry from its log.
+            DurableFiles.write(configurationFile(), entry);
         }
         TermIndex last = getLastAppliedTermIndex();
         save(current, last);

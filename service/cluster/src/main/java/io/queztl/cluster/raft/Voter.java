@@ -231,11 +231,7 @@ final class Voter implements AutoCloseable {
 
     /** Returns the file from which Ratis reads a configuration entry when it starts. */
     Path configurationFile() {
-        return division.getRaftStorage()
-                .getStorageDir()
-                .getCurrentDir()
-                .toPath()
-                .resolve("raft-meta.conf");
+        return machine.configurationFile();
     }
 
     /** Waits until a majority has confirmed this leader, and all committed entries are applied. */

@@ -7,10 +7,12 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.queztl.base.CommandException;
 import io.queztl.limits.SecondCase;
+import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -69,13 +71,27 @@ class FullVoterTest extends NodesFixture {
                 .until(() -> node.log.stream().anyMatch(line -> line.contains("write Raft's log")));
     }
 
-    @ParameterizedTest
-    @ValueSource(booleans = {true, false})
-    void voterWhoseLogFails_isNotNeeded_andVotesAgainWithRoom(boolean leads) throws Exception {
+    private TestNode threeVoters() throws Exception {
         TestNode a = nodeWithSmallDisk();
         a.service().init(a.name, a.address);
         nodeWithSmallDisk().join(a.token());
         nodeWithSmallDisk().join(a.token());
+        return a;
+    }
+
+    private static byte[] storedVoters(TestNode node) throws Exception {
+        try (Stream<Path> files = Files.walk(node.files().resolve("raft"))) {
+            return Files.readAllBytes(
+                    files.filter(file -> file.endsWith("raft-meta.conf"))
+                            .findFirst()
+                            .orElseThrow());
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void voterWhoseLogFails_isNotNeeded_andVotesAgainWithRoom(boolean leads) throws Exception {
+        TestNode a = threeVoters();
         List<TestNode> others = new ArrayList<>(nodes);
         int leader = nodes.indexOf(leader(a));
         TestNode full = others.remove(leads ? leader : (leader + 1) % nodes.size());
@@ -91,6 +107,25 @@ class FullVoterTest extends NodesFixture {
         others.getFirst().stop();
         commit(full, "with its vote");
         assertThat(has(full, LARGE) && has(full, "while it is full")).isTrue();
+    }
+
+    @Test
+    @LongTest
+    void votersThatAreAddedMeanwhile_areStoredBeforeTheNextSnapshot() throws Exception {
+        TestNode a = threeVoters();
+        TestNode full = nodes.getLast();
+        commit(full, "before");
+        Path ballast = fill(full);
+        joined(a);
+        joined(a);
+        await("five voters").until(() -> a.voters().size() == 5);
+        commit(a, "after");
+        await("the full voter's log").until(() -> has(full, "after"));
+
+        Files.delete(ballast);
+        full.stop();
+        a.stop();
+        assertThat(storedVoters(full)).isEqualTo(storedVoters(a));
     }
 
     @Test
