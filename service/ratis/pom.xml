@@ -81,5 +81,18 @@
       <activation><property><name>queztl.stale</name></property><file><exists>${basedir}/target/original-ratis.jar</exists></file></activation>
       <properties><ratis.merge>none</ratis.merge><ratis.fresh>false</ratis.fresh></properties>
     </profile>
+    <profile>
+      <!-- A Maven repository requires a Javadoc jar, which is empty: this module has no API of its own. -->
+      <id>release</id>
+      <properties><maven.javadoc.skip>true</maven.javadoc.skip></properties>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId><artifactId>maven-jar-plugin</artifactId>
+            <executions><execution><id>javadoc</id><goals><goal>jar</goal></goals><configuration><classifier>javadoc</classifier></configuration></execution></executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
   </profiles>
 </project>
