@@ -17,18 +17,23 @@ final class Runners {
 
     /** Returns a VM that runs on two hosts; null if there is none. */
     static @Nullable Violation twice(Site site) {
-        Map<String, Path> running = new HashMap<>();
+        Map<String, Runner> running = new HashMap<>();
         for (Host host : site.hosts) {
             String[] files =
                     host.reach("run/queztl").toFile().list((_, name) -> name.endsWith(".sock"));
             for (String file : files != null && host.isOn() ? files : new String[0]) {
-                Path socket = host.reach("run/queztl/" + file);
-                // A migration can have moved the guest since the first one has answered.
-                if (id(host, file.replace(".sock", "")) instanceof String id
-                        && runs(socket)
-                        && running.put(id, socket) instanceof Path first
-                        && runs(first)) {
-                    return new Violation(Rule.RUNS_TWICE, first + " and " + socket);
+                if (id(host, file.replace(".sock", "")) instanceof String id) {
+                    Runner runner =
+                            new Runner(
+                                    host.reach("run/queztl/" + file),
+                                    host.reach("data/queztl/vms/" + id));
+                    // A migration can have moved the guest since the first one has answered.
+                    if (runner.runs()
+                            && running.put(id, runner) instanceof Runner first
+                            && first.runs()) {
+                        return new Violation(
+                                Rule.RUNS_TWICE, first.socket + " and " + runner.socket);
+                    }
                 }
             }
         }
@@ -43,14 +48,35 @@ final class Runners {
         }
     }
 
-    private static boolean runs(Path socket) {
-        try {
-            String line =
-                    Rest.exchange(
-                            socket, "{\"command\":\"info\"}\n", LIMIT, text -> text.endsWith("\n"));
-            return Rest.JSON.readTree(line).at("/result/state").asString("").equals("running");
-        } catch (IOException | JacksonException e) {
-            return false; // it has ended
+    private record Runner(Path socket, Path folder) {
+        boolean runs() {
+            try {
+                return !isSwitchingOver() && ask("info", Map.of(), "state").equals("running");
+            } catch (IOException | JacksonException e) {
+                return false; // it has ended
+            }
+        }
+
+        /** A source reports no pause for its downtime, which lasts until the target has replied. */
+        private boolean isSwitchingOver() throws IOException {
+            Path place = folder.resolve("place.json");
+            return Files.exists(place)
+                    && Rest.JSON.readTree(place).path("migration").asString(null)
+                            instanceof String migration
+                    && ask(
+                                    "migration status",
+                                    Map.of("migration", migration, "waitMillis", 0),
+                                    "phase")
+                            .equals("switchover");
+        }
+
+        private String ask(String command, Map<String, Object> arguments, String field)
+                throws IOException {
+            String request =
+                    Rest.JSON.writeValueAsString(
+                            Map.of("command", command, "arguments", arguments));
+            String line = Rest.exchange(socket, request + "\n", LIMIT, text -> text.endsWith("\n"));
+            return Rest.JSON.readTree(line).path("result").path(field).asString("");
         }
     }
 }
