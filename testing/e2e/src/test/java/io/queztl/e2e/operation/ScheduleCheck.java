@@ -113,14 +113,17 @@ final class ScheduleCheck {
             return Rule.SCHEDULE_SILENT;
         }
         Shelf shelf = session.model.shelf(place);
+        Clocks clocks = session.site.clocks;
         Instant earliest = succeeded.minus(BACKUP);
         boolean stored =
                 shelf.backups.values().stream()
-                        .anyMatch(each ->
-                                each.id.equals(duty.vm().id)
-                                        && each.taken.isAfter(earliest)
-                                        && !each.taken.isAfter(now));
-        boolean deleted = shelf.deletion.isAfter(session.site.clocks.when(earliest));
+                        .filter(each -> each.id.equals(duty.vm().id))
+                        .map(each -> each.taken)
+                        .anyMatch(taken ->
+                                (taken.isAfter(earliest) && !taken.isAfter(now))
+                                        // The clock was changed after the backup had begun.
+                                        || clocks.when(taken).isAfter(clocks.when(succeeded)));
+        boolean deleted = shelf.deletion.isAfter(clocks.when(earliest));
         return stored || deleted || !storage.isReadable() ? null : Rule.SCHEDULE_UNTRUE;
     }
 }
