@@ -84,9 +84,12 @@
     <profile>
       <!-- A Maven repository requires a Javadoc jar, which is empty: this module has no API of its own. -->
       <id>release</id>
-      <properties><maven.javadoc.skip>true</maven.javadoc.skip></properties>
       <build>
         <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId><artifactId>maven-javadoc-plugin</artifactId>
+            <configuration><skip>true</skip></configuration>
+          </plugin>
           <plugin>
             <groupId>org.apache.maven.plugins</groupId><artifactId>maven-jar-plugin</artifactId>
             <executions><execution><id>javadoc</id><goals><goal>jar</goal></goals><configuration><classifier>javadoc</classifier></configuration></execution></executions>
