@@ -26,7 +26,7 @@ final class Runners {
                     Runner runner =
                             new Runner(
                                     host.reach("run/queztl/" + file),
-                                    host.reach("data/queztl/vms/" + id));
+                                    host.reach("data/queztl/vms/names/" + id));
                     // A migration can have moved the guest since the first one has answered.
                     if (runner.runs()
                             && running.put(id, runner) instanceof Runner first
@@ -40,6 +40,7 @@ final class Runners {
         return null;
     }
 
+    /** Returns the target of the name's link, which is {@code ../ID}. */
     private static @Nullable String id(Host host, String name) {
         try {
             return Files.readSymbolicLink(host.reach("data/queztl/vms/names/" + name)).toString();
